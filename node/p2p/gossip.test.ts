@@ -111,6 +111,15 @@ describe('gossip', () => {
     expect(b.events.some(event => event.kind === 'gossip_validator_failed')).toBe(true)
   })
 
+  it('stops although a peer does not read what is queued for it', async () => {
+    const [a, b] = (await network(2)) as [Node, Node]
+    await until(() => a.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(8))) && b.received.length > 0)
+    for (const stream of b.host.connections(a.host.peerId).flatMap(({ streams }) => streams)) stream.pause()
+    let number = 0
+    await until(() => !a.gossip.publish('blocks', numbered(number++, 1024 * 1024)))
+    await a.gossip.stop()
+  })
+
   it('takes a repeated publication in silence, and skips when too much is queued', async () => {
     const [a, b] = (await network(2)) as [Node, Node]
     await until(() => {

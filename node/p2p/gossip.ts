@@ -293,6 +293,9 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     },
     async stop() {
       stopListening()
+      // Gossipsub would wait without limit until every peer has read what is queued for it.
+      for (const stream of host.libp2p.getConnections().flatMap(({ streams }) => streams))
+        if (sub.protocols.includes(stream.protocol)) stream.abort(new Error('gossip has stopped'))
       await stop(sub)
     },
   }
