@@ -133,6 +133,11 @@ describe('simulated', () => {
     expect([exitCode, (JSON.parse(output) as ReplayReport).same]).toEqual([1, false])
   })
 
+  it('more liars than are tolerated split the chain, and the checker reports it', async () => {
+    const { output } = await experiment('run', 'attack-51', '--set', 'rate=2', '--out', path.join(home, 'split'))
+    expect(JSON.parse(output)).toMatchObject({ outcome: 'pass', reasons: [] })
+  })
+
   it('many seeds end with the first that fails, and keep everything of it', async () => {
     const file = experimentFile('impossible', 'expect: {delivered: 1000000}\n')
     const out = path.join(home, 'seeds')

@@ -89,15 +89,13 @@ describe('a report', () => {
   })
 
   test('what an engine gives in part is no failure if it breaks nothing, and no pass', () => {
-    const network = { ...plausibleManifest.network, byzantine: { v6: 'twin', v7: 'twin' } }
-    const twins = { ...expecting({ broken: ['I1'] }), network }
-    for (const engine of ['simulated', 'real'] as const) {
-      const { outcome, reasons } = buildReport(twins, { ...run, engine }, command)
-      expect([outcome, reasons]).toEqual([
-        'unknown',
-        [`I1 was to be broken, and holds: a ${engine} run gives twin in part`],
-      ])
-    }
+    const fault = { at: 0, lasts: undefined, every: undefined, action: 'killAtBoundary' as const, nodes: ['v1'] }
+    const manifest = { ...expecting({ broken: ['I1'] }), faults: [...plausibleManifest.faults, fault] }
+    expect(buildReport(manifest, { ...run, engine: 'simulated' }, command).outcome).toBe('fail')
+    expect(buildReport(manifest, { ...run, engine: 'real' }, command)).toMatchObject({
+      outcome: 'unknown',
+      reasons: ['I1 was to be broken, and holds: a real run gives killAtBoundary in part'],
+    })
   })
 
   test('follows what became of each validator', () => {
