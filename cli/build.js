@@ -9,10 +9,7 @@ import { buildFolder, freshBuild, manifestFile, root, stampOf } from './built.js
 /** What is started as a process of its own: the command line, and what works for it on the other cores. */
 const programs = [
   'cli/main.ts',
-  'testnet/bench/channel-vendor.ts',
   'testnet/bench/prepare-worker.ts',
-  'testnet/search/campaign-worker.ts',
-  'testnet/search/twins-worker.ts',
   'testnet/load/crash/shopper.ts',
   'testnet/experiments/worker.ts',
   'testnet/paper/worker.ts',
