@@ -1,5 +1,6 @@
 // Watches validators for the console: their events all the time, their status while somebody is looking. Since others
 // wrote what they report, only known fields with the right types are used.
+import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { NodeEvent } from '../../node/monitoring/http.ts'
 import { exchange } from '../shared/exchange.ts'
@@ -112,6 +113,7 @@ export class Watch {
 
   constructor(validators: readonly WatchedValidator[]) {
     this.#validators = validators
+    setMaxListeners(0, this.#stop.signal)
     for (const validator of validators) {
       void this.#follow(validator)
       void this.#askOnAndOn(validator)

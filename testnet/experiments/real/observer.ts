@@ -1,4 +1,5 @@
 // Watches a run from outside: what validators make final, their state and size, their accusations. It asks again and again; nobody waits on it.
+import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import { nodeEvents } from '../../../cli/shared/node-events.ts'
 import type { ListedBlock } from '../../../node/monitoring/http.ts'
@@ -139,6 +140,7 @@ export class Observer {
     this.#field = field
     this.#recorder = recorder
     this.#adversaries = adversaries
+    setMaxListeners(0, this.#stop.signal)
     this.#watches = field.validators.map(
       name => new NodeWatch(name, field, recorder, this.#stop.signal, block => this.#noteDecision(block)),
     )
