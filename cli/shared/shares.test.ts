@@ -53,3 +53,12 @@ describe('a budget', () => {
     expect(budget.spend('modest', 9_000, 0)).toBe(0)
   })
 })
+
+it('a caller that exceeds its share by far waits for it alone', () => {
+  const budget = new Budget(10_000, 1_000)
+  expect(budget.spend('mallory', 500_000, 0)).toBe(0)
+  for (const now of [0, 1_000, 3_000]) {
+    expect(budget.spend('bob', 10, now)).toBe(0)
+    expect(budget.spend('mallory', 10, now)).toBeGreaterThan(1_000)
+  }
+})

@@ -32,7 +32,8 @@ const agingShare = 1 / 1_000
 
 /**
  * A resource that flows, such as computing time. Past usage decays exponentially. A caller within its share may
- * exceed it once, so that nobody can keep others from large requests.
+ * exceed it once, so that nobody can keep others from large requests. Only that caller waits for what it used beyond
+ * the largest share.
  */
 export class Budget {
   readonly #total: number
@@ -53,11 +54,17 @@ export class Budget {
   spend(caller: string, units: number, now: number): number {
     if (now - this.#agedAt >= this.#agingMs) this.#age(now)
     const own = this.#spent.get(caller) ?? 0
-    const excess = (own + this.#sum) / this.#total
+    const others = this.#sum - this.#counted(own)
+    const excess = (2 * own + others) / this.#total
     if (excess > 1) return Math.max(this.#agingMs, Math.ceil(this.#memoryMs * Math.log(excess)))
     this.#spent.set(caller, own + units)
-    this.#sum += units
+    this.#sum = others + this.#counted(own + units)
     return 0
+  }
+
+  /** Returns how much of a caller's usage counts against others: at most the share of a single caller. */
+  #counted(spent: number): number {
+    return Math.min(spent, this.#total / 2)
   }
 
   #age(now: number): void {
@@ -68,7 +75,7 @@ export class Budget {
       const left = spent * kept
       if (left < 1) this.#spent.delete(caller)
       else this.#spent.set(caller, left)
-      if (left >= 1) this.#sum += left
+      if (left >= 1) this.#sum += this.#counted(left)
     }
   }
 }
