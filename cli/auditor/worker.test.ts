@@ -89,3 +89,9 @@ it('sends together what arrives one by one, and the first at once', async () => 
   await worker.settled()
   expect(parts).toEqual([1, 19])
 })
+
+it('opens with however many items were left undone', () => {
+  const open = new Map(Array.from({ length: 1_000_000 }, (_, at) => [at + 1, 'stuck']))
+  const worker = new Worker({ open, signal: ending.signal, onFailure: () => {}, send: async () => new Set() })
+  expect(worker.newest).toBe(open.size)
+})

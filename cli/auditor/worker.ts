@@ -39,7 +39,7 @@ export class Worker<T> {
 
   constructor(options: WorkerOptions<T>) {
     this.open = options.open
-    this.newest = Math.max(0, ...options.open.keys())
+    this.newest = [...options.open.keys()].reduce((most, number) => Math.max(most, number), 0)
     this.#options = options
   }
 
