@@ -14,12 +14,36 @@ export const httpServerOptions = {
 } as const
 
 const connectionsMax = 4_096
+/** How fast a server discards the bodies of all requests that it has answered without reading them. */
+const discardedBytesPerMs = 4_000
+
+/**
+ * Discards unread bodies at a limited rate; Node would read them as fast as anybody sends. Closing the connection
+ * instead could take the refusal from an honest caller that is still sending.
+ */
+function discardSlowly(server: Server): void {
+  let freeAt = 0
+  server.on('request', (request, response) =>
+    response.prependListener('finish', () => {
+      if (request.complete) return
+      // Node leaves a body alone once somebody has begun to read it
+      request.read()
+      request.on('data', ({ length }: Buffer) => {
+        const now = performance.now()
+        freeAt = Math.max(freeAt, now) + length / discardedBytesPerMs
+        request.pause()
+        setTimeout(() => request.resume(), freeAt - now).unref()
+      })
+    }),
+  )
+}
 
 /**
  * Limits the connections of a server. When there are too many, closes the one that has been idle or unproven longest.
  * The returned function protects a connection from that, until the function that it returns is called.
  */
 export function boundConnections(server: Server, most = connectionsMax): (socket: Socket) => () => void {
+  discardSlowly(server)
   const unprotected = new Set<Socket>()
   let open = 0
   server.on('connection', (socket: Socket) => {
