@@ -12,3 +12,7 @@ it('spells out control characters in tables, pairs and errors', () => {
   expect(pairs([['item', item]])).toBe(`item  ${shown}`)
   expect(errorText(new MupibError('refused', item), false)).toBe(`mupib: ${shown.replace('\\u{a}', '\n')} [refused]\n`)
 })
+
+it('lays out a table of any length', () => {
+  expect(table(new Array(300_000).fill('x'), [{ head: 'n', cell: row => row }])).toHaveLength(600_001)
+})

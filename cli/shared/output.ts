@@ -89,7 +89,7 @@ export function table<T>(rows: readonly T[], columns: readonly Column<T>[], empt
     columns.map(column => column.head),
     ...rows.map(row => columns.map(column => printableLine(String(column.cell(row))))),
   ]
-  const widths = columns.map((_, at) => Math.max(...lines.map(line => line[at]!.length)))
+  const widths = columns.map((_, at) => lines.reduce((most, line) => Math.max(most, line[at]!.length), 0))
   return lines
     .map(line =>
       line

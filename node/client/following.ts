@@ -57,7 +57,7 @@ export class Following implements Request {
     out.sort((a, b) => a.height - b.height || a.answer.leafIndex - b.answer.leafIndex)
     for (const answer of out) this.#held.delete(answer.digest)
     this.#next = safe + 1
-    this.#ready.push(...out)
+    for (const item of out) this.#ready.push(item)
     this.#wake?.()
   }
 

@@ -80,6 +80,16 @@ describe('a turn', () => {
     expect(log).toEqual(['write 3', 'written', 'broadcast', 'broadcast', 'broadcast'])
   })
 
+  it('writes a commit however many rows it changes', async () => {
+    const operations = new Array(300_000).fill({ type: 'del', key: Buffer.from('row') })
+    const commit = () => ({ operations, provable: () => {}, durable: () => {} })
+    const final: Effect = { type: 'commit', blocks: [], certificate: { ...vote, signatures: [] } }
+    const { loop, log, until } = loopOver(() => [final], { commit })
+    loop.push(start)
+    await until('written')
+    expect(log).toEqual(['write 300000', 'written'])
+  })
+
   it('runs choosing and executing before the write, so that a vote takes one sync', async () => {
     const { loop, log, until } = loopOver(input => {
       if (input.type === 'start') return [persist, { type: 'execute', block }]

@@ -163,7 +163,8 @@ export class ConsensusLoop {
       } else if (effect.type === 'commit') {
         const commit = this.#ports.commit(effect.blocks, effect.certificate)
         commits.push(commit)
-        operations.push(...commit.operations)
+        // too many for the arguments of one call
+        for (const operation of commit.operations) operations.push(operation)
         urgent = true
       }
     }

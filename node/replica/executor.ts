@@ -275,7 +275,8 @@ export class Executor {
     })
     assert(view, 'a commit holds a block')
     const state = this.#tree.commit(view)
-    operations.push(...state.ops)
+    // too many for the arguments of one call
+    for (const operation of state.ops) operations.push(operation)
     this.#final = this.#createFinal()
     this.#forgetUpTo(this.#tip.block)
     const membersChanged = records.some(({ verdict: { kind } }) => kind === 'membership' || kind === 'revocation')
