@@ -38,7 +38,7 @@ const capacity = {
   /** Unanswered requests; most of them are long polls. */
   openRequests: 2_048,
   /** Bytes of request bodies in memory. */
-  bodyBytes: 64 * 1024 * 1024,
+  bodyBytes: 32 * 1024 * 1024,
 } as const
 
 /**
@@ -46,7 +46,7 @@ const capacity = {
  * costs more to refuse.
  */
 const workOf = (bodyBytes: number): number => 6 + bodyBytes / 1024
-const refusalWork = 15
+export const refusalWork = 15
 
 /** When to try again, in milliseconds; what is in use now may be free by then. */
 const retryAfterMs = 1_000
