@@ -9,10 +9,10 @@ import { addChannelBookRoutes, callerKey } from '../channel/escrow/routes.ts'
 import { channelSchemas } from '../channel/escrow/schemas.ts'
 import { FieldReader } from '../shared/config.ts'
 import { addMemberRoute } from '../shared/member-routes.ts'
-import { checkDigest, claimedTokens, presentedFromJson } from '../shared/payment.ts'
+import { checkDigest, presentedFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
 import { bodyLimits, callerOf, createServer, type ServerOptions } from '../shared/server.ts'
-import { answerEach } from '../shared/together.ts'
+import { answerEach, workOfEach } from '../shared/together.ts'
 import type { Auditor } from './auditor.ts'
 import { presentedMaterial } from './findings.ts'
 import { type AuditorOperations, isOwnKey, presentedOf, toldJson } from './operations.ts'
@@ -51,7 +51,7 @@ function addPartyRoutes(server: FastifyInstance, auditor: Auditor, operations: A
   server.get('/status', { config: { access: 'anyone' } }, () => operations.status())
   server.post(
     '/payments',
-    { config: { access: ['vendor'], work: claimedTokens }, bodyLimit: bodyLimits.payment },
+    { config: { access: ['vendor'], work: body => workOfEach(body, auditor.checks) }, bodyLimit: bodyLimits.payment },
     request =>
       answerEach(request.body, async payment =>
         toldJson(auditor, await intake.present(presentedOf(auditor, payment), callerOf(request))),

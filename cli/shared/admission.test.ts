@@ -3,11 +3,13 @@
 import { type ClientRequest, request as httpRequest } from 'node:http'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
+import { limits } from '../../proto/limits.ts'
 import { identify } from '../testing/bank.ts'
 import { type Peer, signedCall } from './http.ts'
-import { CertificateChecks, type Identity } from './identity.ts'
+import { CertificateChecks, certificateToText, type Identity } from './identity.ts'
 import { bodyLimits, createServer } from './server.ts'
 import { type PartyName, signRequest } from './signed-http.ts'
+import { workOfEach } from './together.ts'
 
 let net: TestNetwork
 let server: ReturnType<typeof createServer>
@@ -72,7 +74,7 @@ describe('a service', () => {
   })
 
   it('keeps no more bodies of one caller than it leaves room for', async () => {
-    const refusals = Array.from({ length: 10 }, () => announce(mallory, bodyLimits.batch))
+    const refusals = Array.from({ length: 3 }, () => announce(mallory, bodyLimits.batch))
     expect(await Promise.race(refusals)).toBe('rate_limited')
     const order = { text: 'x'.repeat(1_000_000) }
     expect(await ask(bob, 'POST', '/orders', order, 20_000)).toEqual(order)
@@ -89,6 +91,18 @@ describe('a service', () => {
     const served = ask(mallory, 'POST', '/orders', order, 20_000)
     for (const request of announced.splice(0)) request.destroy()
     expect(await served).toEqual(order)
+  })
+
+  it('charges payments for certificates that it has to read, and for no more tokens than it would check', () => {
+    const checks = new CertificateChecks(bob.roots)
+    checks.check(bob.certificate.der, ['user'], Date.now())
+    const by = ({ certificate }: Identity, tokens: number) => ({
+      certificate: certificateToText(certificate),
+      payment: { tokens: new Array(tokens) },
+    })
+    expect(workOfEach({ payments: [by(bob, 1), by(bob, 1)] }, checks)).toBe(4)
+    expect(workOfEach({ payments: [by(bob, 1), by(mallory, 1)] }, checks)).toBe(19)
+    expect(workOfEach(by(bob, 500_000), checks)).toBe(1 + limits.blockTokens)
   })
 
   it('has a caller wait that wants more than its share of the work, and nobody else', async () => {

@@ -45,6 +45,11 @@ export class CertificateChecks {
     return this.#valid(this.#known.get(fingerprint) ?? this.#parse(der, fingerprint), roles, now)
   }
 
+  /** Returns whether a certificate, as `certificateToText` encodes it, has been read before and is cheap to check. */
+  knows(text: unknown): boolean {
+    return typeof text === 'string' && this.#known.has(sha256Hex(Buffer.from(text, 'base64')))
+  }
+
   #valid(certificate: Certificate, roles: readonly Role[], now: number): Certificate {
     const { name, role, facts } = certificate
     if (!roles.includes(role))

@@ -13,5 +13,5 @@ it('a payment costs its caller as many checks as it holds tokens', () => {
     expect(claimedTokens(nonsense)).toBe(0)
   let nested: unknown = {}
   for (let depth = 0; depth < 60_000; depth++) nested = { payments: [nested] }
-  expect(claimedTokens(nested)).toBe(1)
+  expect(claimedTokens(nested)).toBe(0)
 })

@@ -196,16 +196,10 @@ export const userPaymentToJson = ({ certificate, payment }: UserPayment): Record
   ...presentedToJson(payment),
 })
 
-function tokensIn(body: unknown): number {
-  const { payment } = (body ?? {}) as { readonly payment?: { readonly tokens?: unknown } | null }
-  return Array.isArray(payment?.tokens) ? payment.tokens.length : 0
-}
-
-/** Returns how many tokens a payment in JSON claims to have, or several together, to estimate the cost of checking. */
+/** Returns how many tokens of a payment in JSON may have to be checked. One with too many is refused unchecked. */
 export function claimedTokens(body: unknown): number {
-  const { payments } = (body ?? {}) as { readonly payments?: unknown }
-  if (!Array.isArray(payments)) return tokensIn(body)
-  return payments.reduce((sum: number, each) => sum + tokensIn(each) + 1, 0)
+  const { payment } = (body ?? {}) as { readonly payment?: { readonly tokens?: unknown } | null }
+  return Array.isArray(payment?.tokens) ? Math.min(payment.tokens.length, limits.blockTokens) : 0
 }
 
 /** Reads what `userPaymentToJson` returned. Throws the given code with the field, and `bad_certificate`. */

@@ -1,7 +1,10 @@
 // Sends together what comes while earlier items are under way, since a request costs more than most of what is in it.
 
 import { MupibError } from '../../proto/errors.ts'
+import { refusalWork } from './admission.ts'
 import { errorIn } from './http.ts'
+import type { CertificateChecks } from './identity.ts'
+import { claimedTokens } from './payment.ts'
 import { requestError } from './server.ts'
 
 interface Waiting<T, R> {
@@ -68,6 +71,14 @@ export function answersIn<T>(reply: unknown, count: number): readonly (() => T)[
     if (error) throw error
     return answer as T
   })
+}
+
+/** Returns the work that `answerEach` may cause. Reading a new certificate costs more than most payments do. */
+export function workOfEach(body: unknown, checks: CertificateChecks): number {
+  const { payments } = (body ?? {}) as { readonly payments?: unknown }
+  const workOf = (payment: { readonly certificate?: unknown } | null): number =>
+    1 + claimedTokens(payment) + (checks.knows(payment?.certificate) ? 0 : refusalWork)
+  return (Array.isArray(payments) ? payments.slice(0, most) : [body]).reduce((sum, each) => sum + workOf(each), 0)
 }
 
 /** Answers a payment, or `{"payments": […]}` with an answer or an error for each. Throws `too_many`. */
