@@ -29,6 +29,14 @@ import type { Purchase } from './trace/trace.ts'
 /** An auditor's authorization, or a vendor's refusal to ask for one. */
 type LastWord = Pick<Authorization, 'answer' | 'block' | 'reason'>
 
+const unanswered: ReadonlySet<string> = new Set([
+  'unreachable',
+  'timeout',
+  'stopped',
+  'disk_full',
+  'store_write_failed',
+])
+
 export class CheatingShopper extends Shopper {
   readonly purse: Purse
   /** All tokens that the bank issued to this user and has not refunded. */
@@ -53,9 +61,22 @@ export class CheatingShopper extends Shopper {
     return signedCall<T>(this.#caller, serviceNamed(this.home.servicesFile, name, role), 'POST', path, body)
   }
 
-  protected async order(count: number): Promise<void> {
+  /** Repeats a request until the bank answers: it may have acted on one whose answer was lost. */
+  async #askBank<T>(path: string, body: unknown, until = Number.POSITIVE_INFINITY): Promise<T> {
+    const { signal } = this.leaving
+    for (;;) {
+      try {
+        return await this.#ask<T>(this.home.own.bank, 'bank', path, body)
+      } catch (error) {
+        if (signal.aborted || Date.now() > until || !unanswered.has(unlessBug(error).code)) throw error
+        await pause(againMs, signal)
+      }
+    }
+  }
+
+  protected async order(count: number, until: number): Promise<void> {
     const order = { order: randomBytes(16).toString('hex'), count }
-    const reply = await this.#ask<Record<string, unknown>>(this.home.own.bank, 'bank', '/withdrawals', order)
+    const reply = await this.#askBank<Record<string, unknown>>('/withdrawals', order, until)
     const { tokens } = checkWithdrawn(reply, this.home, count)
     for (const token of tokens) this.#withdrawn.add(token)
     this.purse.add(tokens)
@@ -117,17 +138,9 @@ export class CheatingShopper extends Shopper {
     const time = Date.now()
     const { signature } = this.purse.sign([token], returnTo(own.bank, time))
     const body = returnToJson({ time, signature, tokens: [token] })
-    while (!this.leaving.signal.aborted) {
-      try {
-        const { refundedTokens } = await this.#ask<{ refundedTokens: number }>(own.bank, 'bank', '/returns', body)
-        if (refundedTokens > 0) this.#withdrawn.delete(token)
-        return
-      } catch (error) {
-        const { code } = unlessBug(error)
-        if (code !== 'unreachable' && code !== 'timeout') return
-        await pause(againMs, this.leaving.signal)
-      }
-    }
+    await this.#askBank<{ refundedTokens: number }>('/returns', body).then(({ refundedTokens }) => {
+      if (refundedTokens > 0) this.#withdrawn.delete(token)
+    }, unlessBug)
   }
 
   held({ isConsumed, isExpired }: TokensGone): { free: number; pledged: number } {

@@ -93,17 +93,17 @@ export abstract class Shopper {
   /** How many tokens it can spend now. */
   protected abstract readonly free: number
   /** Withdraws tokens, at most as many as one publication holds. */
-  protected abstract order(count: number): Promise<void>
+  protected abstract order(count: number, until: number): Promise<void>
   protected abstract pay(purchase: Purchase, tokens: number): Promise<Payment>
   /** Returns a token to the bank. Resolves when that is decided or the shopper closes. */
   abstract giveBack(): Promise<void>
   /** Counts the tokens that are not gone: those it can spend, and those in open payments or returns. */
   abstract held(gone: TokensGone): { readonly free: number; readonly pledged: number }
 
-  /** Withdraws tokens. */
-  async withdraw(count: number): Promise<void> {
+  /** Withdraws tokens. Repeats an unanswered order until the given time (ms since 1970): the bank may have filled it. */
+  async withdraw(count: number, until = 0): Promise<void> {
     for (let left = count; left > 0; left -= limits.publicationTokens)
-      await this.order(Math.min(left, limits.publicationTokens))
+      await this.order(Math.min(left, limits.publicationTokens), until)
   }
 
   /** Makes a purchase and waits for the final answer. */
@@ -133,7 +133,7 @@ export abstract class Shopper {
     const { free } = this
     if (order === undefined || free >= Math.max(needed, order / 3)) return
     // a failed order is repeated at the next purchase
-    this.#ordering ??= this.withdraw(Math.max(order, needed))
+    this.#ordering ??= this.withdraw(Math.max(order, needed), Date.now() + lastWordMs)
       .catch((error: unknown) => void unlessBug(error))
       .finally(() => {
         this.#ordering = undefined

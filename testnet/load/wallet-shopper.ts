@@ -1,7 +1,7 @@
 // An honest user with a real wallet. Only the vendor may cheat in its purchases.
 
 import { atMost } from '../../cli/shared/timers.ts'
-import type { PaymentEntry } from '../../cli/wallet/entries.ts'
+import type { Entry, PaymentEntry } from '../../cli/wallet/entries.ts'
 import { Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
@@ -42,8 +42,15 @@ export class WalletShopper extends Shopper {
     return count
   }
 
-  protected async order(count: number): Promise<void> {
-    await this.wallet.withdraw(count)
+  protected async order(count: number, until: number): Promise<void> {
+    const isAwaited = ({ kind }: Entry): boolean => kind === 'withdrawal' && Date.now() <= until
+    try {
+      await this.wallet.withdraw(count)
+    } catch (error) {
+      if (!this.wallet.book.openEntries.some(isAwaited)) throw error
+      unlessBug(error)
+      await this.settle(isAwaited)
+    }
   }
 
   protected async pay({ vendor, item, price, behaviour }: Purchase): Promise<Payment> {
@@ -83,25 +90,21 @@ export class WalletShopper extends Shopper {
   }
 
   async giveBack(): Promise<void> {
-    const { signal } = this.leaving
     try {
       const [begun] = await this.wallet.returnTokens(1)
-      const isOpen = (): boolean => this.wallet.book.openEntries.some(({ number }) => number === begun!.entry.number)
-      while (isOpen() && !signal.aborted) {
-        await this.#recover()
-        await pause(againMs, signal)
-      }
+      await this.settle(({ number }) => number === begun!.entry.number)
     } catch (error) {
       // it has no token left
       unlessBug(error)
     }
   }
 
-  /** Recovers everything that is open, including what a crash left. */
-  async settle(): Promise<void> {
-    while (this.wallet.book.openEntries.length > 0) {
+  /** Recovers until none of these entries is open, or the shopper closes. By default all, including what a crash left. */
+  async settle(isMeant: (entry: Entry) => boolean = () => true): Promise<void> {
+    const { signal } = this.leaving
+    while (this.wallet.book.openEntries.some(isMeant) && !signal.aborted) {
       await this.#recover()
-      await pause(againMs)
+      await pause(againMs, signal)
     }
   }
 
