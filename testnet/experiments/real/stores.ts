@@ -11,7 +11,7 @@ import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { encodeBlock } from '../../../proto/chain.ts'
 import { channelDigest } from '../../../proto/channel/terms.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
-import { decodeRecord, type LedgerRecord } from '../../../proto/records.ts'
+import { decodeRecord, digestOfRecordBytes, type LedgerRecord } from '../../../proto/records.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict, type TrustStep, type Verdict } from '../../../proto/verdict.ts'
 import { answerDigest } from '../../load/probes.ts'
 import { thiefClient } from '../../load/thief.ts'
@@ -44,7 +44,7 @@ async function reading<T>(actor: Actor, read: (database: Database, genesis: Gene
   }
 }
 
-/** Digest over everything that equal nodes have equal: blocks but for the signatures that made them final, records, answers, state. */
+/** Digest over everything that equal nodes have equal: blocks and records without their signatures, answers, state. */
 async function contentOf(database: Database): Promise<string> {
   const chain = new ChainStore(database)
   const hash = createHash('sha256')
@@ -53,7 +53,8 @@ async function contentOf(database: Database): Promise<string> {
     hash.update(encodeBlock(block)).update(`${outcome} ${verdictRoot} ${stateRoot}`)
     for (const digest of block.records) {
       const answer = chain.answer(digest)
-      hash.update(chain.recordBytes(digest) ?? '').update(answer?.leaf ?? '')
+      // nodes may hold a record with different signatures (R10)
+      hash.update(digestOfRecordBytes(chain.recordBytes(digest)!)).update(answer?.leaf ?? '')
       for (const leaf of answer?.transactions ?? []) hash.update(leaf)
     }
   }
