@@ -59,6 +59,8 @@ export interface TokenSpent {
   readonly use?: Use | undefined
   /** Of a 10: the record that consumed it. */
   readonly firstUse?: string | undefined
+  /** Why it got its verdict. */
+  readonly reason?: string | undefined
 }
 
 /** `ok`: decided. `refused`: certainly without effect. `unknown`: no answer came; it may have happened, may happen yet, or never. */

@@ -192,8 +192,8 @@ class Sequence {
     const ended = (result: CallResult, code?: string, answer?: VerifiedAnswer): CallResult => {
       const told = answer?.transactions.flatMap(transaction => transaction.tokens) ?? []
       const tokens = spent.map((token, place) => {
-        const { verdict, use, firstUse } = told[place] ?? {}
-        return { ...token, verdict, use, firstUse: firstUse?.record }
+        const { verdict, reason, use, firstUse } = told[place] ?? {}
+        return { ...token, verdict, reason, use, firstUse: firstUse?.record }
       })
       see({ type: 'return', call, result, code, height: answer?.height, tokens })
       return result

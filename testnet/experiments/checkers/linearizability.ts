@@ -5,7 +5,7 @@ import type { Checker, Run, TokenSpent } from '../history.ts'
 import { brief, counted, eventsOf, Inquiry } from './inquiry.ts'
 
 /** What one record did to one token. It took effect in this stretch; a record without an answer has no end, and need not have happened. */
-export interface Spend extends Pick<TokenSpent, 'verdict' | 'use' | 'firstUse'> {
+export interface Spend extends Pick<TokenSpent, 'verdict' | 'reason' | 'use' | 'firstUse'> {
   readonly record: string
   readonly fromMs: number
   readonly toMs: number
@@ -39,7 +39,9 @@ const consumes = ({ verdict, use }: Spend): boolean => verdict === '11' && use !
 export function isLinearizable(spends: readonly Spend[]): boolean {
   const told = spends.filter(consumes)
   const tooLate = spends.filter(({ verdict }) => verdict === '10')
-  const tooEarly = spends.filter(spend => spend.verdict === '00' || (spend.verdict === '11' && !consumes(spend)))
+  // an expired token gets 00 whether it was consumed or not (V3)
+  const isUnknown = ({ verdict, reason }: Spend): boolean => verdict === '00' && reason !== 'expired'
+  const tooEarly = spends.filter(spend => isUnknown(spend) || (spend.verdict === '11' && !consumes(spend)))
   if (told.length === 0 && tooLate.length === 0) return true
   if (told.length > 1) return false
   // if nobody was told that it consumed the token, one that got no answer did
