@@ -106,6 +106,8 @@ export class Life {
   /** Events that fell due while the process was suspended. */
   #held: ScheduledEvent[] | undefined
   readonly #atEnd: (() => void)[] = []
+  readonly #handles = new Set<object>()
+  #onIdle: (() => void) | undefined
 
   constructor(party: Party, number: number) {
     this.party = party
@@ -157,6 +159,18 @@ export class Life {
   onEnd(run: () => void): void {
     if (this.#isAlive) this.#atEnd.push(run)
     else run()
+  }
+
+  /** Notes whether a timer, socket or server keeps the process running, as Node's handles do. */
+  keepRunning(handle: object, isKept: boolean): void {
+    if (isKept) this.#handles.add(handle)
+    else if (this.#handles.delete(handle) && this.#onIdle) this.whenIdle(this.#onIdle)
+  }
+
+  /** Calls back between two events, once nothing keeps the process running. */
+  whenIdle(run: () => void): void {
+    this.#onIdle = run
+    if (this.#handles.size === 0) this.party.scheduler.after(0, this, () => this.#handles.size === 0 && run())
   }
 
   /** Suspends the process: what falls due waits for `resume`. */

@@ -6,7 +6,16 @@ import { readJson } from '../../../cli/shared/files.ts'
 import { readRunFile } from '../../../cli/shared/run-file.ts'
 import { deadline } from '../../../node/deadline.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
-import { killActor, pauseActor, restartActor, resumeActor, stopActor } from '../../network/control.ts'
+import { tillName } from '../../load/channels/parties.ts'
+import {
+  type Ending,
+  killActor,
+  pauseActor,
+  restartActor,
+  resumeActor,
+  stopActor,
+  stopNetwork,
+} from '../../network/control.ts'
 import { type Actor, actorNamed, type NetworkFiles } from '../../network/folders.ts'
 import type { RunningNetwork } from '../../network/network.ts'
 import { processesOf } from '../../network/process-table.ts'
@@ -140,7 +149,20 @@ export class Field {
   }
 
   stop(name: string): Promise<void> {
-    return this.exclusive(name, async () => void (await stopActor(this.actor(name))))
+    return this.exclusive(name, () => this.#stop(name))
+  }
+
+  async #stop(name: string): Promise<void> {
+    this.#noteEnding(name, await stopActor(this.actor(name)))
+  }
+
+  /** Stops bank, auditors, vendors and validators. */
+  async stopAll(): Promise<void> {
+    for (const [name, ending] of await stopNetwork(this.files)) this.#noteEnding(name, ending)
+  }
+
+  #noteEnding(name: string, ending: Ending): void {
+    if (ending === 'killed') this.#recorder.see({ type: 'unfinished', what: `${name} does not end when it is told to` })
   }
 
   pause(name: string): Promise<void> {
@@ -174,6 +196,7 @@ export class Field {
     if (!this.isRunning(name) && !this.#replaced.has(name)) await this.inspect?.(name)
     try {
       this.#problems.delete(name)
+      await this.#stop(name)
       const started = await restartActor(this.actor(name), this.#launches.get(name), this.#over.signal)
       this.#watch(started)
       this.#recorder.see({ type: 'life', node: name, state: 'ready', code: undefined })
@@ -204,6 +227,12 @@ export class Field {
   /** Where the process keeps its store, links resolved. */
   storeOf(name: string): string {
     return fs.realpathSync(path.join(this.actor(name).folder, 'store'))
+  }
+
+  /** Returns the store that faults of disks hit: the one that the process writes during a run. */
+  writtenStoreOf(name: string): string {
+    const hasChannels = name === tillName || this.#clients.includes(name)
+    return path.join(this.actor(name).folder, hasChannels ? 'channels' : 'store')
   }
 
   /** Lets a stopped validator vote again beyond what others hold of it. Its refusal is returned. */

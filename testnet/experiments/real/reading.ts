@@ -173,6 +173,7 @@ export async function finishReading(run: RealRun, { progress }: EngineOptions): 
   readLogs(run)
   progress('all processes stop; their stores are read')
   await field.end()
+  await field.stopAll()
   await network.stop()
   let chain: StoredChain | undefined
   let best = 0

@@ -67,7 +67,7 @@ class Child extends EventEmitter {
   #run(): void {
     const started = this.#process
     const { life, events, options } = started
-    const end = (): void => started.end(started.exitCode ?? 0)
+    const end = (): void => life.whenIdle(() => started.end(started.exitCode ?? 0))
     life.onError = error => {
       if (events.emit('uncaughtException', error)) return
       options.write('stderr', `${error instanceof Error ? error.stack : error}\n`)

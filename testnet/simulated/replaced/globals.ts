@@ -33,6 +33,7 @@ class Timer {
   readonly #run: () => void
   readonly #repeats: boolean
   #event: ScheduledEvent | undefined
+  #hasRef = true
 
   constructor(scheduler: Scheduler, ms: number, run: () => void, repeats = false) {
     this.#scheduler = scheduler
@@ -48,29 +49,34 @@ class Timer {
     this.#event = this.#scheduler.after(trueMs, this.#life, () => {
       this.#event = undefined
       if (this.#repeats) this.refresh()
+      else this.#keep()
       this.#run()
     })
-    return this
+    return this.#keep()
   }
 
   close(): this {
     if (this.#event) this.#event.run = undefined
     this.#event = undefined
+    return this.#keep()
+  }
+
+  #keep(hasRef = this.#hasRef): this {
+    this.#hasRef = hasRef
+    this.#life?.keepRunning(this, hasRef && this.#event !== undefined)
     return this
   }
 
-  // no timer keeps a simulated process alive, or lets it end
-
   hasRef(): boolean {
-    return true
+    return this.#hasRef
   }
 
   ref(): this {
-    return this
+    return this.#keep(true)
   }
 
   unref(): this {
-    return this
+    return this.#keep(false)
   }
 }
 
@@ -110,6 +116,6 @@ export { clear as clearImmediate, clear as clearInterval, clear as clearTimeout 
 /** `AbortSignal.timeout`. */
 export function timeoutSignal(ms: number): AbortSignal {
   const over = new AbortController()
-  setTimeout(() => over.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')), ms)
+  setTimeout(() => over.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')), ms).unref()
   return over.signal
 }

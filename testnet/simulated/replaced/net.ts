@@ -77,6 +77,7 @@ export class Socket extends Duplex {
   constructor(options: { allowHalfOpen?: boolean | undefined } = {}, life = currentLife()) {
     super({ allowHalfOpen: options.allowHalfOpen ?? false })
     this.#life = life
+    this.ref()
     life?.onEnd(() => {
       if (!this.destroyed) this.#send('reset')
     })
@@ -188,6 +189,7 @@ export class Socket extends Duplex {
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.connecting = false
+    this.unref()
     if (this.#idleTimer) this.#idleTimer.run = undefined
     // the peer of a socket that was closed in good order sees no more than the end
     const isOver = this.writableFinished && !this.#isReset && this.#held.length === 0
@@ -233,10 +235,12 @@ export class Socket extends Duplex {
   }
 
   ref(): this {
+    this.#life?.keepRunning(this, !this.destroyed)
     return this
   }
 
   unref(): this {
+    this.#life?.keepRunning(this, false)
     return this
   }
 
@@ -275,6 +279,7 @@ export class Server extends EventEmitter {
     }
     this.#port = port
     this.listening = true
+    this.ref()
     listeners.set(port, this)
     this.#life?.onEnd(() => this.#stop())
     scheduler.after(0, this.#life, () => this.emit('listening'))
@@ -300,6 +305,7 @@ export class Server extends EventEmitter {
   #stop(): void {
     if (this.listening && ports().listeners.get(this.#port) === this) ports().listeners.delete(this.#port)
     this.listening = false
+    this.unref()
   }
 
   address(): Address | null {
@@ -316,10 +322,12 @@ export class Server extends EventEmitter {
   }
 
   ref(): this {
+    this.#life?.keepRunning(this, this.listening)
     return this
   }
 
   unref(): this {
+    this.#life?.keepRunning(this, false)
     return this
   }
 }

@@ -3,6 +3,7 @@ import { clearTimeout, setTimeout as startTimer } from './globals.ts'
 
 interface WaitOptions {
   readonly signal?: AbortSignal | undefined
+  readonly ref?: boolean
 }
 
 function abortError(signal: AbortSignal): Error {
@@ -10,7 +11,7 @@ function abortError(signal: AbortSignal): Error {
   return Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' })
 }
 
-function setTimeout_<T>(ms?: number, value?: T, { signal }: WaitOptions = {}): Promise<T> {
+function setTimeout_<T>(ms?: number, value?: T, { signal, ref = true }: WaitOptions = {}): Promise<T> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted) return reject(abortError(signal))
     const stop = (): void => {
@@ -21,6 +22,7 @@ function setTimeout_<T>(ms?: number, value?: T, { signal }: WaitOptions = {}): P
       signal?.removeEventListener('abort', stop)
       resolve(value as T)
     }, ms)
+    if (!ref) timer.unref()
     signal?.addEventListener('abort', stop, { once: true })
   })
 }
