@@ -83,15 +83,15 @@ const actions = {
     nodes: validators,
     file: z.enum(['any', 'log', 'table', 'manifest', 'current']).default('any'),
   }),
-  diskFull: z.strictObject({ nodes: validators }),
-  ioError: z.strictObject({ nodes: validators }),
+  diskFull: z.strictObject({ nodes: targets }),
+  ioError: z.strictObject({ nodes: targets }),
   oldSnapshot: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
   wipe: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
   // clocks
-  clockSkew: z.strictObject({ nodes: validators, by: signedDuration }),
-  clockJump: z.strictObject({ nodes: validators, by: signedDuration }),
+  clockSkew: z.strictObject({ nodes: targets, by: signedDuration }),
+  clockJump: z.strictObject({ nodes: targets, by: signedDuration }),
   /** So much slower or faster than time: 0.01 gains 10 ms each second. */
-  clockDrift: z.strictObject({ nodes: validators, rate: z.number().min(-0.5).max(0.5) }),
+  clockDrift: z.strictObject({ nodes: targets, rate: z.number().min(-0.5).max(0.5) }),
   // parties
   flood: z.strictObject({
     by: z.enum(['auditor', 'user', 'validator', 'stranger']),

@@ -59,12 +59,15 @@ export class Disks {
     await run('mkfs.ext4', ['-q', '-F', '-m', '0', disk.image])
     this.#disks.set(name, disk)
     await mount(disk)
+    // clients of channels start with the load
+    const wasRunning = this.#field.isRunning(name)
     await this.#field.stop(name)
-    const store = path.join(this.#field.actor(name).folder, 'store')
+    const store = this.#field.writtenStoreOf(name)
+    fs.mkdirSync(store, { recursive: true })
     fs.cpSync(store, disk.mount, { recursive: true })
     fs.rmSync(store, { recursive: true })
     fs.symlinkSync(disk.mount, store)
-    const refusal = await this.#field.start(name)
+    const refusal = wasRunning && (await this.#field.start(name))
     if (refusal) throw refusal
   }
 

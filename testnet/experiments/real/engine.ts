@@ -245,7 +245,7 @@ async function warmUp({ manifest, context, field }: RealRun, { scratch, signal }
 /** Stops all faults, whatever they are, and puts right what they left. */
 async function heal({ context, field, baseLinks }: RealRun): Promise<void> {
   await context.links.healAllBut(baseLinks)
-  for (const name of field.validators) if (clockShiftOf(field.actor(name))) setClock(field.actor(name), {})
+  for (const name of field.parties) if (clockShiftOf(field.actor(name))) setClock(field.actor(name), {})
   for (const name of field.validators) field.launchAs(name, undefined)
   await Promise.all(field.parties.map(name => bringBack(context, name)))
 }

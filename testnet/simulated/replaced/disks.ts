@@ -21,7 +21,7 @@ export class Disks {
   async removeAll(): Promise<void> {}
 
   #store(name: string): StoredDatabase | undefined {
-    return storeIn(this.#field.storeOf(name))
+    return storeIn(this.#field.writtenStoreOf(name))
   }
 
   #give(name: string, fault: DiskFault | undefined): void {

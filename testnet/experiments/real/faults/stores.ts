@@ -65,7 +65,8 @@ export const diskFull: Begin<'diskFull'> = async (context, action) => {
     end: () =>
       forAll(nodes, async name => {
         disks.makeRoom(name)
-        await field.start(name)
+        // it may still be on its way out, and a store that failed once is not written again
+        await field.restart(name)
       }),
   }
 }

@@ -1,0 +1,11 @@
+// Schedules that once broke a rule. A change of what seeds draw makes them ordinary ones.
+import { expect, test } from 'vitest'
+import { runWholeSchedule } from './whole-system.ts'
+
+test.for([
+  [29, 'the bank dies before it answers an order that it has filled'],
+  [347, 'validators hold a record with different signatures'],
+  [655, 'a consumed token is spent again after its expiry'],
+] as const)('seed %i: %s', async ([seed]) => {
+  expect((await runWholeSchedule(seed)).violations).toEqual([])
+})
