@@ -63,6 +63,15 @@ export const validatorBugs: readonly PlantedBug[] = [
     ),
   ),
   bugInDeath(
+    'last-block-lost-at-start',
+    'a validator that starts goes on from the block before its last',
+    change(
+      'node/home.ts',
+      'chain.mustHave(chain.tipHeight()!)',
+      'chain.mustHave(chain.tipHeight()! - (chain.tipHeight()! > 0 && BUG ? 1 : 0))',
+    ),
+  ),
+  bugInDeath(
     'own-votes-forgotten',
     'a validator that starts does not read its own votes',
     change(
