@@ -73,6 +73,10 @@ export class PurchaseLoad {
     return this.#customers.map(({ shopper }) => shopper)
   }
 
+  get #honest(): WalletShopper[] {
+    return this.shoppers.filter(shopper => shopper instanceof WalletShopper)
+  }
+
   /** Begins the purchases. */
   start(): void {
     const start = performance.now()
@@ -87,13 +91,13 @@ export class PurchaseLoad {
     })
     // `drain` throws a failure
     this.#shopping.catch(() => {})
-    this.#thief?.rob(this.shoppers.filter(shopper => shopper instanceof WalletShopper))
+    this.#thief?.rob(this.#honest)
   }
 
   /** Ends the load and waits until all payments are answered, up to a limit. Returns whether they are. */
   async drain(limitMs: number, flush: () => Promise<unknown>): Promise<boolean> {
     this.#ending.abort()
-    const answered = this.#shopping.then(() => true)
+    const answered = this.#shopping.then(() => Promise.all(this.#honest.map(shopper => shopper.reclaim())))
     const endsAt = performance.now() + limitMs
     while (performance.now() < endsAt) {
       if (await atMost(flushEveryMs, answered)) return true

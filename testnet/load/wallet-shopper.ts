@@ -84,6 +84,11 @@ export class WalletShopper extends Shopper {
     return latest
   }
 
+  /** Gets back the tokens of payments that vendors refused: only an auditor's word frees them. */
+  async reclaim(): Promise<void> {
+    await Promise.all(this.wallet.book.openEntries.map(entry => entry.kind === 'payment' && this.#lastWordOn(entry)))
+  }
+
   /** Its payments, with what vendors and auditors have signed about them. */
   async payments(): Promise<PaymentEntry[]> {
     return (await this.wallet.history()).filter(entry => entry.kind === 'payment')
