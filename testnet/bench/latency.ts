@@ -1,16 +1,21 @@
-// How long a verdict takes on an idle network, one record at a time, and what an idle network costs.
+// How long a verdict takes one record at a time and at a steady rate, and what an idle network costs.
 
+import { setMaxListeners } from 'node:events'
 import { rounded } from '../../cli/shared/statistics.ts'
+import type { LedgerClient } from '../../node/client/types.ts'
+import { decodeRecord } from '../../proto/records.ts'
 import type { Progress } from '../network/network.ts'
-import { pause } from '../shared/waiting.ts'
+import { pause, whenPassed } from '../shared/waiting.ts'
 import { onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, takingTurns } from './block-load.ts'
+import { assertAllValid, BlockLoad, takingTurns } from './block-load.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 /** So many are prepared: one at a time, an idle network decides fewer. */
 const recordsPerSecondMax = 150
 const tokensPerBlock = 100
 const users = 8
+/** Records a second of the open loop. */
+const steadyRate = 50
 
 /** The first records find cold code everywhere; they are not counted. */
 const warmUpSeconds = 2
@@ -22,19 +27,43 @@ export async function benchLatency(
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
   return onBenchNetwork(options.validators, progress, signal, async bench => {
-    const perUser = Math.ceil((recordsPerSecondMax * (warmUpSeconds + options.seconds)) / users)
+    const steady = steadyRate * options.seconds
+    const perUser = Math.ceil((recordsPerSecondMax * (warmUpSeconds + options.seconds) + steady) / users)
     const blocks = takingTurns(await bench.prepare(users, perUser, tokensPerBlock, progress))
     const times: number[] = []
     progress(`submitting one record at a time for ${options.seconds} s`)
     const onDecided = (_: unknown, latencyMs: number): void => void times.push(latencyMs)
-    const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: 1, onDecided })
+    const load = new BlockLoad(bench.auditor, blocks.slice(0, -steady).values(), { inFlight: 1, onDecided })
     await load.pass(warmUpSeconds, signal)
     times.length = 0
     await load.pass(options.seconds, signal)
     await load.stop()
     const detail = `${options.validators} validators, idle, ${times.length} records of ${tokensPerBlock} tokens`
-    return latencyRows('verdict, submit to verified proof', times, detail)
+    progress(`submitting ${steadyRate} records a second for ${options.seconds} s`)
+    const open = await submitSteadily(bench.auditor, blocks.slice(load.decided, load.decided + steady), signal)
+    return [
+      ...latencyRows('verdict, submit to verified proof', times, detail),
+      ...latencyRows('verdict, open loop', open, `${steadyRate} records/s, ${open.length} records`),
+    ]
   })
+}
+
+/** Submits each block when it is due, answered or not. Latencies count from then, so a stall shows in all that it delays. */
+async function submitSteadily(
+  client: LedgerClient,
+  blocks: readonly Uint8Array[],
+  signal: AbortSignal,
+): Promise<number[]> {
+  setMaxListeners(0, signal)
+  const start = performance.now()
+  return Promise.all(
+    blocks.map(async (bytes, place) => {
+      const dueMs = (place * 1_000) / steadyRate
+      await whenPassed(start, dueMs, signal)
+      assertAllValid(await client.submit(decodeRecord(bytes)))
+      return performance.now() - start - dueMs
+    }),
+  )
 }
 
 /** Rows: CPU of each validator of a network on which nothing happens. */
