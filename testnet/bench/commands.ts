@@ -32,20 +32,24 @@ function withBench(program: Command, usage: string, description: string, given?:
   const bench = program.command(usage).description(description)
   bench.option('--seconds <n>', 'how long each one measures', wholeNumber(1, 3_600), 30)
   if (given === undefined) bench.option('--validators <n>', 'validators of the network', wholeNumber(1, 128), 4)
-  return bench.option('--out <dir>', 'also write bench.json and bench.csv there').action(async (...args: unknown[]) => {
-    const command = args.at(-1) as Command
-    const options = args.at(-2) as { seconds: number; validators?: number; out?: string }
-    const name = given ?? (args.length > 2 ? (args[0] as string | undefined) : undefined)
-    const output = outputOf(command)
-    const rows: BenchRow[] = await interruptible(signal =>
-      runBenches(name, { validators: 1, ...options }, line => output.progress(line), signal),
-    )
-    const report = { environment: environment(), rows }
-    if (options.out !== undefined) {
-      mkdirSync(options.out, { recursive: true })
-      writeAtomic(path.join(options.out, 'bench.json'), `${toJson(report, 2)}\n`)
-      writeAtomic(path.join(options.out, 'bench.csv'), benchCsv(rows))
-    }
-    output.result(report, () => `${benchTable(rows)}\n\n${environmentText(report.environment)}`)
-  })
+  return bench
+    .option('--out <dir>', 'also write bench.json and bench.csv there, and bench.svg of scaling or cometbft')
+    .action(async (...args: unknown[]) => {
+      const command = args.at(-1) as Command
+      const options = args.at(-2) as { seconds: number; validators?: number; out?: string }
+      const name = given ?? (args.length > 2 ? (args[0] as string | undefined) : undefined)
+      const output = outputOf(command)
+      const rows: BenchRow[] = await interruptible(signal =>
+        runBenches(name, { validators: 1, ...options }, line => output.progress(line), signal),
+      )
+      const report = { environment: environment(), rows }
+      if (options.out !== undefined) {
+        mkdirSync(options.out, { recursive: true })
+        writeAtomic(path.join(options.out, 'bench.json'), `${toJson(report, 2)}\n`)
+        writeAtomic(path.join(options.out, 'bench.csv'), benchCsv(rows))
+        const picture = (await import('./picture.ts')).benchPicture(rows, environmentText(report.environment))
+        if (picture) writeAtomic(path.join(options.out, 'bench.svg'), picture)
+      }
+      output.result(report, () => `${benchTable(rows)}\n\n${environmentText(report.environment)}`)
+    })
 }

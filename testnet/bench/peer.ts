@@ -30,15 +30,24 @@ function figuresOf(runs: readonly Throughput[]): Figures {
   }
 }
 
-const rowsOf = (who: string, of: string, figures: Figures): BenchRow[] => [
-  {
-    operation: `${who}: tokens decided, ${of}`,
-    value: figures.tokensPerSecond,
-    unit: 'tokens/s',
-    cpuSecondsPerMillionTokens: figures.cpuSecondsPerMillionTokens,
-  },
-  { operation: `${who}: median latency, ${of}`, value: figures.medianMs, unit: 'ms' },
-]
+function rowsOf(system: string, x: number, figures: Figures): BenchRow[] {
+  const place = { system, varied: 'token blocks in flight', x }
+  return [
+    {
+      operation: `${system}: tokens decided, ${x} in flight`,
+      value: figures.tokensPerSecond,
+      unit: 'tokens/s',
+      cpuSecondsPerMillionTokens: figures.cpuSecondsPerMillionTokens,
+      place: { ...place, quantity: 'Throughput' },
+    },
+    {
+      operation: `${system}: median latency, ${x} in flight`,
+      value: figures.medianMs,
+      unit: 'ms',
+      place: { ...place, quantity: 'Median latency' },
+    },
+  ]
+}
 
 /** Rows: medians of both, and this ledger's throughput as a multiple of the other's, with many and few blocks in flight. */
 export async function benchAgainstCometbft(
@@ -57,9 +66,8 @@ export async function benchAgainstCometbft(
       own.push(await measureThroughput(options, progress, signal))
     }
     const [ours, peers] = [figuresOf(own), figuresOf(theirs)]
-    const of = `${blocksInFlight} in flight`
-    rows.push(...rowsOf('mupib', of, ours), ...rowsOf('CometBFT', of, peers), {
-      operation: `throughput, of CometBFT's, ${of}`,
+    rows.push(...rowsOf('mupib', blocksInFlight, ours), ...rowsOf('CometBFT', blocksInFlight, peers), {
+      operation: `throughput, of CometBFT's, ${blocksInFlight} in flight`,
       value: rounded(ours.tokensPerSecond / peers.tokensPerSecond, 2),
       unit: 'ratio',
       detail: `medians of ${rounds} runs in turns`,

@@ -17,6 +17,8 @@ export interface BenchRow {
   readonly cpuSecondsPerMillionTokens?: number
   /** What the figure rests on: counts, sizes, seconds measured. */
   readonly detail?: string
+  /** Where the value is drawn: in the quantity's panel, on the system's line, at `x` of what is varied. */
+  readonly place?: { readonly quantity: string; readonly system: string; readonly varied: string; readonly x: number }
 }
 
 const columns: readonly Column<BenchRow>[] = [

@@ -11,7 +11,8 @@ export async function benchScaling(seconds: number, progress: Progress, signal: 
   for (const validators of sizes) {
     progress(`${validators} validators`)
     const [rate] = await benchThroughput({ seconds, validators }, progress, signal)
-    rows.push({ ...rate!, operation: `${rate!.operation}, ${validators} validators` })
+    const place = { quantity: 'Throughput', system: 'mupib', varied: 'validators', x: validators }
+    rows.push({ ...rate!, place, operation: `${rate!.operation}, ${validators} validators` })
   }
   return rows
 }
