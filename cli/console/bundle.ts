@@ -12,6 +12,9 @@ export async function bundlePage(entry: string): Promise<PageFiles> {
     write: false,
     format: 'esm',
     target: 'es2023',
+    // esbuild ignores tsconfig.json in an installed package
+    jsx: 'automatic',
+    jsxImportSource: 'preact',
     legalComments: 'none',
   })
   // otherwise esbuild keeps a process running

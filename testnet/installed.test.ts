@@ -1,0 +1,25 @@
+// The package as npm installs it: under node_modules, where Node and esbuild treat sources differently.
+import * as fs from 'node:fs'
+import * as os from 'node:os'
+import * as path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { root } from '../cli/built.js'
+import { bundlePage } from '../cli/console/bundle.ts'
+
+let home: string
+let installed: string
+
+beforeAll(() => {
+  home = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-installed-')))
+  installed = path.join(home, 'node_modules', 'mupib')
+  for (const name of ['proto', 'consensus', 'node', 'cli', 'testnet', 'package.json', 'tsconfig.json'])
+    fs.cpSync(path.join(root, name), path.join(installed, name), { recursive: true })
+  fs.symlinkSync(path.join(root, 'node_modules'), path.join(installed, 'node_modules'))
+})
+
+afterAll(() => fs.rmSync(home, { recursive: true }))
+
+test("the console's page does not ask for React", async () => {
+  const { script } = await bundlePage(path.join(installed, 'testnet/console/page/main.tsx'))
+  expect(script.includes('React.createElement')).toBe(false)
+})
