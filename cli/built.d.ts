@@ -2,4 +2,5 @@
 export function freshBuild(program: string): string | undefined
 export const root: string
 export const buildFolder: string
+export const needsLoader: boolean
 export function stampOf(file: string): string | undefined

@@ -7,6 +7,12 @@ export const root = fileURLToPath(new URL('..', import.meta.url))
 export const buildFolder = path.join(root, '.build')
 export const manifestFile = path.join(buildFolder, 'manifest.json')
 
+/** Whether npm installed this package, as opposed to a checkout. */
+const isInstalled = root.includes('/node_modules/')
+
+/** Whether the sources need tsx: newer Node strips types itself, but not under node_modules. */
+export const needsLoader = !process.features.typescript || isInstalled
+
 /** What tells one state of a file from another; undefined where there is none. */
 export function stampOf(file) {
   const stat = fs.statSync(file, { throwIfNoEntry: false })

@@ -2,7 +2,7 @@
 import { type ChildProcess, type ForkOptions, fork } from 'node:child_process'
 import * as os from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { freshBuild } from '../../cli/built.js'
+import { freshBuild, needsLoader } from '../../cli/built.js'
 import { MupibError } from '../../proto/errors.ts'
 
 const root = new URL('../..', import.meta.url)
@@ -11,9 +11,7 @@ const root = new URL('../..', import.meta.url)
 export function forkTypeScript(file: URL, args: readonly string[], options: ForkOptions): ChildProcess {
   const built = freshBuild(file.href.slice(root.href.length))
   if (built) return fork(fileURLToPath(built), [...args], options)
-  // Node 20 runs TypeScript through tsx, newer Node by itself
-  const native = 'typescript' in process.features && process.features.typescript !== false
-  const execArgv = native ? [] : ['--import', import.meta.resolve('tsx')]
+  const execArgv = needsLoader ? ['--import', import.meta.resolve('tsx')] : []
   return fork(fileURLToPath(file), [...args], { ...options, execArgv })
 }
 
