@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { buildFolder, freshBuild, manifestFile, root, stampOf } from './built.js'
+import { buildFolder, freshBuild, isOwnSource, manifestFile, root, stampOf } from './built.js'
 
 /** What is started as a process of its own: the command line, and what works for it on the other cores. */
 const programs = [
@@ -34,7 +34,7 @@ export async function build() {
     name: 'own-sources',
     setup: ({ onLoad }) =>
       onLoad({ filter: /\.[jt]s$/ }, ({ path: file }) => {
-        if (!file.startsWith(root) || file.includes('/node_modules/')) return undefined
+        if (!isOwnSource(file)) return undefined
         // files beside a source are looked for where the source is
         const contents = read(file).replaceAll('import.meta.url', JSON.stringify(pathToFileURL(file).href))
         return { contents, loader: 'default' }

@@ -8,10 +8,13 @@ export const buildFolder = path.join(root, '.build')
 export const manifestFile = path.join(buildFolder, 'manifest.json')
 
 /** Whether npm installed this package, as opposed to a checkout. */
-const isInstalled = root.includes('/node_modules/')
+export const isInstalled = root.includes('/node_modules/')
 
 /** Whether the sources need tsx: newer Node strips types itself, but not under node_modules. */
 export const needsLoader = !process.features.typescript || isInstalled
+
+/** Returns whether a file belongs to this package and not to a library. */
+export const isOwnSource = file => file.startsWith(root) && !file.startsWith(path.join(root, 'node_modules'))
 
 /** What tells one state of a file from another; undefined where there is none. */
 export function stampOf(file) {

@@ -30,7 +30,7 @@ test("the console's page does not ask for React", async () => {
 async function run(source: string): Promise<string> {
   const file = path.join(installed, 'script.js')
   fs.writeFileSync(file, source)
-  const options = { cwd: installed }
+  const options = { cwd: installed, env: { ...process.env, XDG_CACHE_HOME: path.join(home, 'cache') } }
   const { stdout } = await promisify(execFile)(process.execPath, ['--import', 'tsx', file], options)
   return stdout.trim()
 }
@@ -41,4 +41,13 @@ test('workers start', async () => {
     const worker = new URL('./testnet/shared/worker-pool.fixture.ts', import.meta.url)
     console.log(String(await runOnCores(worker, [{ value: 21, afterMs: 0 }], () => {})))`)
   expect(answers).toBe('42')
+})
+
+test('the simulated build loads, and is kept outside the package', async () => {
+  const built = await run(`
+    import { buildSimulated } from './testnet/simulated/build.ts'
+    const built = await buildSimulated('node/storage/level-database.ts')
+    await import(built)
+    console.log(built)`)
+  expect(built).toContain('/cache/mupib/')
 })

@@ -1,10 +1,11 @@
 // The simulated build: our sources and their libraries as they are, in one file, with what they ask of the world outside replaced.
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
+import * as os from 'node:os'
 import * as path from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'esbuild'
-import { buildFolder, root, stampOf } from '../../cli/built.js'
+import { buildFolder, isInstalled, isOwnSource, root, stampOf } from '../../cli/built.js'
 import { MupibError } from '../../proto/errors.ts'
 
 /** A change of a source file, by which a bug is planted. */
@@ -62,8 +63,7 @@ const replaceModules: Plugin = {
       // what stands in for a module may build on it
       if (importer.startsWith(folder)) return undefined
       const module = name.startsWith('.') ? path.relative(root, path.join(resolveDir, name)) : name.replace('node:', '')
-      const isOurs = !importer.includes('/node_modules/')
-      const replacement = everywhere[module] ?? (isOurs ? forOurs[module] : undefined)
+      const replacement = everywhere[module] ?? (isOwnSource(importer) ? forOurs[module] : undefined)
       return replacement === undefined ? undefined : { path: path.join(folder, replacement) }
     }),
 }
@@ -77,7 +77,7 @@ function ownSources(patches: readonly Patch[], stamps: Stamps): Plugin {
     name: 'own-sources',
     setup: ({ onLoad }) =>
       onLoad({ filter: /\.[jt]s$/ }, ({ path: file }) => {
-        if (!file.startsWith(root) || file.includes('/node_modules/')) return undefined
+        if (!isOwnSource(file)) return undefined
         // before the content: a change in between makes the build stale, never wrong
         stamps[file] = stampOf(file)
         const source = patches
@@ -104,7 +104,10 @@ const isDebugged = process.env.MUPIB_DEBUG !== undefined
 
 type Stamps = Record<string, string | undefined>
 
-const outdir = path.join(buildFolder, 'simulated')
+// an installed package usually belongs to root
+const outdir = isInstalled
+  ? path.join(process.env.XDG_CACHE_HOME || path.join(os.homedir(), '.cache'), 'mupib')
+  : path.join(buildFolder, 'simulated')
 
 /** Writes a file whole or not at all: several processes may build at once. */
 function publish(name: string, contents: string | Uint8Array): string {
@@ -136,7 +139,7 @@ function freshBuild(name: string): string | undefined {
  * Throws if a patch does not fit its source.
  */
 export async function buildSimulated(entry: string, patches: readonly Patch[] = []): Promise<string> {
-  const name = hashOf(JSON.stringify([entry, patches, isDebugged]))
+  const name = hashOf(JSON.stringify([root, entry, patches, isDebugged]))
   const known = freshBuild(name)
   if (known) return pathToFileURL(known).href
   const installed = path.join(root, 'node_modules/.package-lock.json')
@@ -160,7 +163,7 @@ export async function buildSimulated(entry: string, patches: readonly Patch[] = 
     logLevel: 'silent',
   })
   const { contents } = outputFiles[0]!
-  const file = publish(`${hashOf(contents)}.js`, contents)
+  const file = publish(`${hashOf(contents)}.mjs`, contents)
   publish(`${name}.json`, JSON.stringify({ file, stamps }))
   return pathToFileURL(file).href
 }
