@@ -32,6 +32,9 @@ export function customersOf(trace: readonly Purchase[], tokenValue: bigint): Cus
   }))
 }
 
+/** Creating a wallet blocks the process, which handles neither signals nor its connections meanwhile. */
+const usersAtOnce = 32
+
 /** Creates the users with folders, accounts and tokens. If one fails, closes the others and throws. */
 export async function openCustomers(
   market: Market,
@@ -47,11 +50,16 @@ export async function openCustomers(
     await shopper.withdraw(tokens)
     return { shopper, purchases }
   }
-  const opening = await Promise.allSettled(plans.map(open))
-  const failed = opening.find(result => result.status === 'rejected')
-  if (!failed) return opening.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
-  await closeAll(opened)
-  throw failed.reason
+  const customers: Customer[] = []
+  for (let first = 0; first < plans.length; first += usersAtOnce)
+    for (const result of await Promise.allSettled(plans.slice(first, first + usersAtOnce).map(open))) {
+      if (result.status === 'rejected') {
+        await closeAll(opened)
+        throw result.reason
+      }
+      customers.push(result.value)
+    }
+  return customers
 }
 
 export const closeAll = async (customers: readonly Customer[]): Promise<void> =>
