@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { readOwnCertificate } from '../shared/actor-home.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
-import { issue, revoke } from './authority.ts'
+import { issue, renew, revoke } from './authority.ts'
 
 let folder: string
 let network: SoloNetwork
@@ -56,6 +56,12 @@ it('revoke takes the name of a user or a vendor that has one certificate', async
   await expect(revokes('bo')).rejects.toEqual(withCode('unreachable'))
   await issued('vendor', 'two')
   await expect(revokes('bo')).rejects.toEqual(withCode('usage'))
+})
+
+it('renew refuses a missing folder before it asks the ledger', async () => {
+  const out = join(folder, 'missing', 'certificate.pem')
+  const renewing = renew({ dir: network.dir, limitMs: 1, progress: () => {} }, 'bank', { out, days: 1 })
+  await expect(renewing).rejects.toEqual(withCode('usage'))
 })
 
 describe('revoke refuses what it would have no effect on', () => {

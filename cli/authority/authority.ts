@@ -1,7 +1,7 @@
 // The authority: issues certificates, admits, renews and ends banks and auditors, revokes. Whatever everybody must
 // know goes through the ledger; a certificate by itself is only a file.
 import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, issueCertificate, renewCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -211,6 +211,10 @@ export async function renew(
   if (certificates.some(certificate => isOfKey(certificate) && revoked.has(certificate.facts.fingerprint)))
     throw new MupibError('certificate_dead', `the key of ${name} was revoked: a renewal would bring it back to life`, {
       hint: `give it a new key: mupib authority issue ${name} --role ${role} --out NEW, then admit NEW/certificate.pem`,
+    })
+  if (options.out !== undefined && !statOf(dirname(options.out))?.isDirectory())
+    throw new MupibError('usage', `there is no folder ${dirname(options.out)}`, {
+      hint: 'name another file with --out',
     })
   const now = Date.now()
   const renewed = await renewCertificate(earlier, {
