@@ -275,6 +275,7 @@ describe('a validator', () => {
       mupib('node', 'rejoin', '--config', foreign),
     ])
     expect(failure(rejoin)).toMatchObject({ exitCode: 1, code: 'refused' })
+    expect(JSON.stringify(rejoin)).toContain('suspended')
     expect(failure(without)).toMatchObject({ exitCode: 1, code: 'store_missing', lines: 1 })
     expect(failure(other)).toMatchObject({ exitCode: 2, code: 'bad_config', lines: 1 })
     const foreignStore = await mupib('node', 'check', '--quiet', '--config', foreign)

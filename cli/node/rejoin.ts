@@ -47,7 +47,7 @@ export async function rejoinNode(
         'refused',
         `${validator.name} does not have to rejoin: no other validator missed votes in its store`,
         {
-          hint: 'start it; only if it then reports needs_rejoin, stop it and repeat this',
+          hint: 'start it; only if its state is then suspended, stop it and repeat this',
         },
       )
     output.progress(explanation(validator.name, genesis.validators.length))
