@@ -1,5 +1,7 @@
 // Handles Ctrl-C and other signals for commands that have to clean up: the work gets an abort signal and ends
 // properly.
+import { closeSync } from 'node:fs'
+import { isatty } from 'node:tty'
 import { MupibError } from '../../proto/errors.ts'
 
 const interrupts = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -21,6 +23,11 @@ export function outliveOutput(): void {
   })
   process.stderr.on('error', error => {
     if (!isLost(error)) throw error
+  })
+  // Node restores the settings of its terminal at exit, and aborts if that is gone but its descriptor is open
+  const terminals = [0, 1, 2].filter(isatty)
+  process.on('exit', () => {
+    for (const descriptor of terminals) if (!isatty(descriptor)) closeSync(descriptor)
   })
 }
 
