@@ -5,7 +5,6 @@ import { identityOf, readOwnCertificate } from '../../cli/shared/actor-home.ts'
 import { ownService } from '../../cli/shared/http.ts'
 import { certificateToText } from '../../cli/shared/identity.ts'
 import { serviceNamed } from '../../cli/shared/services.ts'
-import { toHex } from '../../proto/bytes.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
 
 /** What an auditor starts with, in minor units: it pays vendors before the bank pays it. */
@@ -24,9 +23,12 @@ export async function openAccounts(network: NetworkFiles, parties: readonly Part
   const call = bankOperator(network)
   for (const { kind, certificateFile } of parties) {
     const certificate = readOwnCertificate(certificateFile)
-    await call('POST', '/accounts', { certificate: certificateToText(certificate) })
+    const opened = await call<{ account: { key: string } }>('POST', '/accounts', {
+      certificate: certificateToText(certificate),
+    })
     if (kind !== 'auditor') continue
-    const account = toHex(certificate.facts.publicKey)
+    // a member with a new key keeps the account of its first one
+    const account = opened.account.key
     await call('POST', '/deposits', { account, amount: auditorFloat, reference: `float of ${certificate.name}` })
   }
 }
