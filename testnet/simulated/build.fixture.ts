@@ -1,5 +1,7 @@
 // Code that knows nothing of a simulated world, for the test of its build.
 import { randomBytes, randomInt } from 'node:crypto'
+import { createServer } from 'node:http'
+import { connect } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { systemRandom } from '../../node/p2p/backoff.ts'
 
@@ -27,4 +29,13 @@ export async function wander(): Promise<unknown[]> {
     Buffer.from(getRandomValues(new Uint8Array(4))).toString('hex'),
   )
   return [new Date().toISOString(), performance.now() - elapsed, reason, new Date(0) instanceof Date, chance, bytes]
+}
+
+/** Requests a response that is written in two parts, and reports the bytes that arrive. */
+export function streamTwoParts(onBytes: (bytes: Buffer) => void): void {
+  const at = { port: 8080 }
+  createServer({}, (_, response) => {
+    response.write('a')
+    response.write('b')
+  }).listen(at, () => connect(at).on('data', onBytes).write('GET / HTTP/1.1\r\nHost: a\r\n\r\n'))
 }

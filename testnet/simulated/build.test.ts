@@ -21,6 +21,15 @@ describe('the simulated build', () => {
     expect(await play(2)).not.toEqual(seen)
   })
 
+  it('sends the same HTTP chunks on every version of Node', async () => {
+    const fixture: Fixture = await import(await buildSimulated('testnet/simulated/build.fixture.ts'))
+    const scheduler = new fixture.Scheduler(1)
+    const received: Buffer[] = []
+    scheduler.after(0, scheduler.party('a').start(), () => fixture.streamTwoParts(bytes => received.push(bytes)))
+    await scheduler.run({ until: 1_000 })
+    expect(received.join('')).toContain('1\r\na\r\n1\r\nb\r\n')
+  })
+
   it('plants bugs, and refuses those that do not fit', async () => {
     const file = 'node/p2p/backoff.ts'
     const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: '7' }]

@@ -36,11 +36,25 @@ class SimulatedAgent extends (real.Agent as unknown as new (settings: real.Agent
 
 export const globalAgent = new Agent({ keepAlive: true })
 
+/** Corks the socket as Node up to 24 does. Node 26 would join the chunks of one tick, and so change a seed's run. */
+function keepChunksApart(response: real.ServerResponse): void {
+  const write = response.write.bind(response) as (...parts: unknown[]) => boolean
+  response.write = (...parts: unknown[]) => {
+    const { socket } = response
+    if (socket && !socket.writableCorked) {
+      socket.cork()
+      process.nextTick(() => socket.uncork())
+    }
+    return write(...parts)
+  }
+}
+
 /** Node's server, which gets its connections from the simulated TCP. */
 export function createServer(options: real.ServerOptions, listener?: real.RequestListener): real.Server {
   if (!currentScheduler()) return real.createServer(options, listener)
   // Node looks for slow senders in real time: then how fast a run is would decide who is cut off
   const server = real.createServer({ ...options, connectionsCheckingInterval: 2 ** 31 - 1 }, listener)
+  server.prependListener('request', (_, response) => keepChunksApart(response))
   const accepting = net.createServer({ allowHalfOpen: true }, socket => server.emit('connection', socket))
   const close = server.close.bind(server)
   accepting.on('error', error => server.emit('error', error))
