@@ -2,6 +2,7 @@
 // paid, another must have received.
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { StatementOfJson } from '../bank/json.ts'
 import { identityOf } from '../shared/actor-home.ts'
@@ -9,6 +10,7 @@ import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
+import { MemberNews } from '../shared/member-news.ts'
 import type { Output } from '../shared/output.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { type Audit, type Check, checkOf } from './audit.ts'
@@ -136,6 +138,10 @@ async function ownBank(output: Output): Promise<{ readonly name: string; readonl
 /** Reads what a remote bank shows the auditor about its account. */
 async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Promise<BankBooks> {
   const home = openAuditorHome(output.dir)
+  // the home knows only genesis, but certificates may have been renewed or admitted since
+  const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank, auditors: [] })
+  await news.refresh()
+  await news.close()
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots, home.members) }
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
   const { rows } = await signedCall<StatementOfJson>(caller, peer, 'GET', '/statement')

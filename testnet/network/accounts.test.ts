@@ -1,4 +1,4 @@
-import { cpSync } from 'node:fs'
+import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { runProgram } from '../shared/run-program.ts'
@@ -7,18 +7,25 @@ import { failureLimitMs } from '../testing/networks.ts'
 import { openAccounts } from './accounts.ts'
 import { upNetwork } from './network.ts'
 
-test('the accounts of a network open again after its auditor got a new key', { timeout: failureLimitMs }, () =>
+test('an auditor with a new key keeps its account, and can reconcile it', { timeout: failureLimitMs }, () =>
   inScratch('accounts', async folder => {
     const { files, stop } = await upNetwork(join(folder, 'net'), { validators: 1, vendors: ['kiosk'] }, () => {})
-    const authority = async (...args: string[]) =>
-      expect(await runProgram(['authority', ...args, '--dir', files.dir])).toMatchObject({ exitCode: 0 })
+    const mupib = async (...args: string[]) =>
+      expect(await runProgram([...args, '--dir', files.dir])).toMatchObject({ exitCode: 0 })
     try {
       const out = join(folder, 'new')
-      await authority('revoke', 'auditor', '--reason', 'stolen')
-      await authority('issue', 'auditor', '--role', 'auditor', '--out', out)
-      await authority('admit', join(out, 'certificate.pem'))
+      await mupib('authority', 'revoke', 'auditor', '--reason', 'stolen')
+      await mupib('authority', 'issue', 'auditor', '--role', 'auditor', '--out', out)
+      await mupib('authority', 'admit', join(out, 'certificate.pem'))
       cpSync(out, files.auditor.folder, { recursive: true })
       await openAccounts(files, files.auditors)
+      await mupib('testnet', 'restart', 'auditor')
+      const trace = join(folder, 'trace.csv')
+      writeFileSync(trace, 'time,user,vendor,item,price\n2026-03-02T08:00:00Z,alice,kiosk,tea,5\n')
+      await mupib('testnet', 'run', trace)
+      // from its own folder, it asks the bank over HTTP
+      const reconciled = await runProgram(['auditor', 'books', '--reconcile', '--dir', files.auditor.folder])
+      expect(reconciled).toMatchObject({ exitCode: 0 })
     } finally {
       await stop()
     }
