@@ -1,12 +1,14 @@
 // I7: no honest key signs two conflicting votes, power loss included: no two different Notarize in one view, as others hold them, and nothing of which
 // validators keep evidence (rule 9). A node whose store was wiped or replaced by an old one is suspended before it votes anew (rule 8c).
 import type { Checker } from '../history.ts'
-import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry } from './inquiry.ts'
+import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry, phaseAt } from './inquiry.ts'
 
 /** What a key did so far. */
 interface Signer {
   /** By view and kind. */
   readonly votes: Map<string, EventOf<'signed'>>
+  /** When a new vote of it was last seen. */
+  votedAt?: number
   /** Its store was replaced, and it did not say yet that it lacks votes. */
   replacedBy: string | undefined
 }
@@ -29,6 +31,7 @@ export const votesOnce: Checker = run => {
       return
     }
     signer.votes.set(`${view} ${kind}`, vote)
+    signer.votedAt = vote.at
     if (signer.replacedBy === undefined) return
     inquiry.broken(`${node} votes in view ${view} after ${signer.replacedBy}, without having been suspended`)
     signer.replacedBy = undefined
@@ -41,10 +44,12 @@ export const votesOnce: Checker = run => {
       inquiry.broken(`${event.by} holds evidence against ${event.node}, which is honest`)
     } else if (event.type === 'fault' && event.edge === 'begins') {
       if (event.action !== 'wipe' && event.action !== 'oldSnapshot') continue
+      // copies are taken before the faults
+      const lostFrom = event.action === 'wipe' ? -Infinity : (phaseAt(run, 'faults') ?? -Infinity)
       for (const node of event.nodes) {
         const signer = signers.get(node)
-        // a key that never signed has nothing to contradict
-        if (signer && signer.votes.size > 0)
+        // a store that lacks no vote has nothing to contradict
+        if (signer?.votedAt !== undefined && signer.votedAt >= lostFrom)
           signer.replacedBy = event.action === 'wipe' ? 'its disk was wiped' : 'an old store was put in place'
       }
     } else if (event.type === 'life' && (event.state === 'suspended' || event.state === 'refuses')) {
