@@ -5,11 +5,13 @@ import { readAuthorization } from '../../cli/shared/authorization.ts'
 import { type CallerIdentity, signedCall } from '../../cli/shared/http.ts'
 import { CertificateChecks } from '../../cli/shared/identity.ts'
 import { informationDigest } from '../../cli/shared/information.ts'
+import { MemberNews } from '../../cli/shared/member-news.ts'
 import { returnTo, returnToJson, userPaymentToJson } from '../../cli/shared/payment.ts'
 import { serviceNamed } from '../../cli/shared/services.ts'
 import type { WalletHome } from '../../cli/wallet/wallet.ts'
 import { checkWithdrawn } from '../../cli/wallet/withdrawn.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
+import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import type { Authorization } from '../../proto/statements.ts'
 import { pause } from '../shared/waiting.ts'
 import { Purse } from './purse.ts'
@@ -43,10 +45,21 @@ export class CheatingShopper extends Shopper {
   readonly #withdrawn = new Set<LooseToken>()
   readonly #auditors: readonly string[]
   readonly #caller: CallerIdentity
+  readonly #news: MemberNews
   #payments = 0
 
-  constructor(home: WalletHome, options: ShopperOptions, auditors: readonly string[] = [home.own.auditor]) {
+  static async open(
+    home: WalletHome,
+    options: ShopperOptions,
+    auditors: readonly string[] = [home.own.auditor],
+  ): Promise<CheatingShopper> {
+    const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank: home.own.bank, auditors })
+    return new CheatingShopper(home, options, auditors, news)
+  }
+
+  private constructor(home: WalletHome, options: ShopperOptions, auditors: readonly string[], news: MemberNews) {
     super(home, options)
+    this.#news = news
     this.purse = new Purse(home.network, home.key)
     this.#auditors = auditors
     const { signal } = this.leaving
@@ -77,7 +90,7 @@ export class CheatingShopper extends Shopper {
   protected async order(count: number, until: number): Promise<void> {
     const order = { order: randomBytes(16).toString('hex'), count }
     const reply = await this.#askBank<Record<string, unknown>>('/withdrawals', order, until)
-    const { tokens } = checkWithdrawn(reply, this.home, count)
+    const { tokens } = await this.#news.read(() => checkWithdrawn(reply, this.home, count))
     for (const token of tokens) this.#withdrawn.add(token)
     this.purse.add(tokens)
   }
@@ -117,7 +130,9 @@ export class CheatingShopper extends Shopper {
       try {
         const said = await this.#ask<{ authorization?: unknown }>(vendor, 'vendor', '/payments?wait=1', body)
         if (said.authorization !== undefined) {
-          const { statement } = readAuthorization(said.authorization, this.home, auditor, digest)
+          const { statement } = await this.#news.read(() =>
+            readAuthorization(said.authorization, this.home, auditor, digest),
+          )
           if (statement.answer !== 'pending') return statement
         }
       } catch (error) {
@@ -146,5 +161,10 @@ export class CheatingShopper extends Shopper {
   held({ isConsumed, isExpired }: TokensGone): { free: number; pledged: number } {
     const serials = [...this.#withdrawn].map(serialOf)
     return { free: serials.filter(serial => !isConsumed(serial) && !isExpired(serial)).length, pledged: 0 }
+  }
+
+  override async close(): Promise<void> {
+    await super.close()
+    await this.#news.close()
   }
 }

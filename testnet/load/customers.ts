@@ -45,7 +45,7 @@ export async function openCustomers(
   const open = async ({ name, purchases, isHonest, tokens, money = 0n, auditors }: CustomerPlan): Promise<Customer> => {
     const home = await openUser(market, name, money + BigInt(tokens) * market.tokenValue, auditors?.[0])
     const options: ShopperOptions = { deadlineMs, ...(money > 0n ? { order: tokens } : {}) }
-    const shopper = isHonest ? await WalletShopper.open(home, options) : new CheatingShopper(home, options, auditors)
+    const shopper = await (isHonest ? WalletShopper.open(home, options) : CheatingShopper.open(home, options, auditors))
     opened.push({ shopper, purchases })
     await shopper.withdraw(tokens)
     return { shopper, purchases }

@@ -251,7 +251,7 @@ export class Probes {
     const each = Math.ceil((rate * seconds * tokens) / holders)
     const open = async (_: unknown, place: number): Promise<CheatingShopper> => {
       const home = await openUser(market, `holder-${place + 1}`, BigInt(each) * market.tokenValue)
-      const holder = new CheatingShopper(home, { deadlineMs: 0 })
+      const holder = await CheatingShopper.open(home, { deadlineMs: 0 })
       await holder.withdraw(each)
       return holder
     }

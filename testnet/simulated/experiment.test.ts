@@ -81,6 +81,19 @@ describe('every rule holds in spite of faults', () => {
     expect([...given, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
   })
 
+  it('also for a cheat that orders tokens from a bank with a new certificate', async () => {
+    const load = { users: 2, rate: 40, stock: '100ms', cheats: { doubleSpend: 0.5 } }
+    expect(
+      broken(
+        await run({
+          load,
+          faults: [{ renew: { member: 'bank' } }],
+          phases: { warmUp: '0s', faults: '3s', settle: '200ms' },
+        }),
+      ),
+    ).toEqual([])
+  })
+
   it.for(Object.entries(faults))('of %s', async ([, group]) => {
     const at = (place: number): string => `${100 + 100 * place}ms`
     const seen = await run({ faults: group.map((fault, place) => ({ at: at(place), for: '300ms', ...fault })) })
