@@ -1,7 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import type { Genesis } from '../../proto/genesis.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
-import { limits } from '../../proto/limits.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { testGenesis } from '../../proto/testing/fixtures.ts'
 import type { FetchRequest, FetchResponse } from '../../proto/wire/codec.ts'
@@ -98,7 +97,8 @@ describe('catching up', () => {
     provesAllUpTo(ahead, 2_100)
     const interrupted = await TestLedger.open(genesis)
     expect(await catchUp(interrupted, ahead, [honest], 1)).toEqual([])
-    expect(interrupted.height).toBe(limits.fetchBlocks)
+    // the first run is short: 16 KiB
+    expect(interrupted.height).toBe(103)
     provesAllUpTo(interrupted, interrupted.height)
     const restarted = await interrupted.restart()
     expect(await catchUp(restarted, ahead, [request => interrupted.answer(request), honest])).toEqual([])

@@ -45,6 +45,16 @@ interface Run {
 
 /** Bytes requested at once over a fast link. */
 const runBytes = 2 * 1024 * 1024
+/**
+ * Bytes requested first; twice as many after each run that arrives. An answer that is too large for its link is given up, but
+ * still has to cross it before any other.
+ */
+const runBytesFirst = 16 * 1024
+
+const bytesIn = (response: FetchResponse): number =>
+  response.type === 'range'
+    ? response.blocks.flatMap(({ block, records }) => [block, ...records]).reduce((sum, { length }) => sum + length, 0)
+    : 0
 
 export class BlockSync {
   readonly #ports: BlockSyncPorts
@@ -59,6 +69,7 @@ export class BlockSync {
   to(certificate: QuorumCertificate): void {
     this.#target = Math.max(this.#target, certificate.view)
     const { executor, fetcher } = this.#ports
+    let bytes = runBytesFirst
     fetcher.pursue(
       'catch-up',
       undefined,
@@ -66,9 +77,13 @@ export class BlockSync {
       slowness => ({
         type: 'range',
         fromHeight: executor.tip.block.header.height + 1,
-        bytes: runBytes / 2 ** slowness,
+        bytes: Math.min(bytes, runBytes / 2 ** slowness),
       }),
-      (peer, response) => this.#take(peer, response),
+      async (peer, response) => {
+        const attempt = await this.#take(peer, response)
+        if (attempt === 'progress') bytes = 2 * Math.max(bytes, bytesIn(response))
+        return attempt
+      },
     )
   }
 

@@ -5,6 +5,7 @@ import { runWholeSchedule } from './whole-system.ts'
 test.for([
   [29, 'the bank dies before it answers an order that it has filled'],
   [34, 'a validator gets an old store that lacks none of its votes'],
+  [54, 'a validator with an empty store catches up over links of 20 kB/s'],
   [135, 'a till with a wrong clock refuses honest payments'],
   [347, 'validators hold a record with different signatures'],
   [655, 'a consumed token is spent again after its expiry'],
