@@ -41,12 +41,12 @@ export const bankBugs: readonly PlantedBug[] = [
     change(
       issuing,
       '    await this.#context.write([\n      store.putPublication',
-      '    const stored = this.#context.write([\n      store.putPublication',
+      '    if (BUG) this.#records.submitNow(record)\n    await this.#context.write([\n      store.putPublication',
     ),
     change(
-      issuing,
-      "    this.#records.append('publication', record)",
-      "    if (!BUG) await stored\n    this.#records.append('publication', record)\n    await stored",
+      'cli/shared/own-records.ts',
+      '  sequence(kind: K)',
+      '  submitNow(record) { this.#parts.client.submit(record).catch(() => {}) }\n  sequence(kind: K)',
     ),
   ),
   bug(

@@ -50,8 +50,8 @@ export const consensusBugs: readonly ConsensusBug[] = [
     patches: [
       change(
         'node/replica/executor.ts',
-        'operations.push(...state.ops)',
-        'if (BUG) void this.#options.database.write(state.ops, { sync: true })\nelse operations.push(...state.ops)',
+        'for (const operation of state.ops) operations.push(operation)',
+        'if (BUG) void this.#options.database.write(state.ops, { sync: true })\nelse for (const operation of state.ops) operations.push(operation)',
       ),
     ],
   },
