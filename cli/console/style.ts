@@ -79,6 +79,7 @@ code { font: 0.86rem/1.5 ui-monospace, SFMono-Regular, Menlo, Consolas, "Liberat
 .quarters { display: grid; grid-template-columns: repeat(auto-fit, minmax(16rem, 1fr)); gap: 1rem; margin: 1rem 0; }
 .quarters > .card { margin: 0; }
 .proof p { margin: 0.3rem 0; }
+.wrapped { white-space: normal; }
 .tokens { display: flex; flex-wrap: wrap; gap: 0.3rem; }
 .facts { margin: 0.7rem 0; }
 .facts div { display: flex; flex-wrap: wrap; gap: 0 1rem; padding: 0.15rem 0; }

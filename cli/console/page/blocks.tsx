@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ListedBlock } from '../../../node/monitoring/http.ts'
 import type { Now } from '../api.ts'
 import { api } from './client.ts'
-import { Card, count, Hex, time } from './parts.tsx'
+import { Card, count, Hex, recordsText, time } from './parts.tsx'
 import { bestInformed } from './ring.tsx'
 
 const rowHeight = 32
@@ -62,7 +62,7 @@ export function BlocksView({ now }: { now: Now }) {
           return (
             <a key={at} href={`/blocks/${at}`} style={{ top: `${(top - at) * rowHeight}px` }}>
               <strong>{count(at)}</strong>
-              <span>{block && (block.records.length === 0 ? 'empty' : `${block.records.length} records`)}</span>
+              <span>{block && recordsText(block.records.length)}</span>
               <span>{block && time(block.time)}</span>
               <span>{block && <Hex of={block.digest} />}</span>
             </a>

@@ -116,7 +116,7 @@ export function Chart(props: Props) {
           // a point alone is a line to itself, which shows as a dot
           <polyline key={part[0]!.at} class="line" points={[part[0]!, ...part].map(textOf).join(' ')} />
         ))}
-        {[0, 0.5, 1].map(part => (
+        {(width < 320 ? [0, 1] : [0, 0.5, 1]).map(part => (
           <text
             key={part}
             x={left + part * (width - left - right)}

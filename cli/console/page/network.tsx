@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { quorumOf } from '../../../proto/chain.ts'
 import { type NewBlock, type Now, type Purchase, type ShownValidator, spanMs } from '../api.ts'
 import { Chart, type Point } from './chart.tsx'
-import { Card, count, lasting, milliseconds, tokenCount, verdicts } from './parts.tsx'
+import { Card, count, lasting, milliseconds, recordsText, tokenCount, verdicts } from './parts.tsx'
 import { bestInformed, Ring } from './ring.tsx'
 
 /** Summarizes the network's state in a sentence. */
@@ -59,7 +59,7 @@ function Chain({ blocks }: { blocks: readonly NewBlock[] }) {
           <li key={height}>
             <a
               href={`/blocks/${height}`}
-              title={`block ${height}: ${records} records${words.length > 0 ? `, tokens: ${words.join(', ')}` : ''}`}
+              title={`block ${height}: ${recordsText(records)}${words.length > 0 ? `, tokens: ${words.join(', ')}` : ''}`}
             >
               {verdicts.map(([verdict, , colour]) => (
                 <span key={verdict} class={colour} style={{ height: `${(tokens[verdict] / most) * 100}%` }} />

@@ -164,3 +164,6 @@ export function Answered<T>({ answer, children }: { answer: Answer<T>; children:
   if (answer.error) return <Problem of={answer.error} />
   return answer.value === undefined ? <p class="note">One moment…</p> : children(answer.value)
 }
+
+/** Says how many records a block holds. */
+export const recordsText = (count: number): string => ['empty', '1 record'][count] ?? `${count} records`

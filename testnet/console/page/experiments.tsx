@@ -56,8 +56,11 @@ export function ExperimentsView() {
         <Table
           head={['name', 'what is tried', '']}
           rows={(list?.shipped ?? []).map(({ name, title }) => [
-            name,
-            title,
+            ...[name, title].map(text => (
+              <span key={text} class="wrapped">
+                {text}
+              </span>
+            )),
             <span key="" class="tokens">
               {button('Simulate', name, 'simulated')} {button('Run for real', name, 'real')}
             </span>,
