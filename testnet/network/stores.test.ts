@@ -36,7 +36,9 @@ async function emptyWriteAheadLog(actor: Actor): Promise<void> {
 /** Runs a validator until it ends; no file that it writes may grow beyond the limit (setrlimit, RLIMIT_FSIZE), as on a full disk. */
 function runWithFileLimit(actor: Actor, limitKiB: number): Promise<ProgramResult> {
   const limited = `ulimit -f ${limitKiB}; exec "$0" "$@"`
-  return runToEnd('bash', ['-c', `cd '${actor.dir}'; ${limited}`, process.execPath, programFile, ...actor.command])
+  // in a session of its own like its peers, because Linux shares processors among sessions first
+  const options = { cwd: actor.dir, detached: true }
+  return runToEnd('bash', ['-c', limited, process.execPath, programFile, ...actor.command], options)
 }
 
 /** Starts a stopped validator whose store lacks votes that it cast, sees that it refuses to vote, and lets it rejoin. */

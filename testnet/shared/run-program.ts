@@ -1,5 +1,5 @@
 // Runs `mupib …`, or another program, as a process of its own and gives what it printed.
-import { spawn } from 'node:child_process'
+import { type SpawnOptions, spawn } from 'node:child_process'
 import { programFile } from '../network/process-table.ts'
 
 export interface ProgramResult {
@@ -11,15 +11,12 @@ export interface ProgramResult {
 
 /** Runs `mupib` with arguments. Resolves when the process ended; a signal ends it early. */
 export const runProgram = (args: readonly string[], signal?: AbortSignal): Promise<ProgramResult> =>
-  runToEnd(process.execPath, [programFile, ...args], signal)
+  runToEnd(process.execPath, [programFile, ...args], { signal })
 
 /** Runs any program. Resolves when the process ended; a signal ends it early. */
-export function runToEnd(file: string, args: readonly string[], signal?: AbortSignal): Promise<ProgramResult> {
+export function runToEnd(file: string, args: readonly string[], options: SpawnOptions = {}): Promise<ProgramResult> {
   return new Promise((resolve, reject) => {
-    const child = spawn(file, args, {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      ...(signal ? { signal } : {}),
-    })
+    const child = spawn(file, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] })
     let output = ''
     let errors = ''
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
