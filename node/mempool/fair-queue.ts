@@ -60,8 +60,13 @@ export class FairQueue {
   #wake(): void {
     if (this.#isAwake || this.#steps.size === 0) return
     this.#isAwake = true
+    this.#rest()
+  }
+
+  /** Looks again after the timer, which may fire a millisecond or two early. */
+  #rest(): void {
     const restMs = this.#restUntil - performance.now()
-    if (restMs > 0) this.#timer = setTimeout(() => this.#slice(), restMs)
+    if (restMs > 0) this.#timer = setTimeout(() => this.#rest(), restMs)
     else setImmediate(() => this.#slice())
   }
 
