@@ -4,7 +4,7 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import type { ReplaySummary } from './load/replay/summary.ts'
+import { type ReplaySummary, summaryText } from './load/replay/summary.ts'
 import { dayModel, generateTrace } from './load/trace/model.ts'
 import { formatTrace } from './load/trace/trace.ts'
 import { stopNetwork } from './network/control.ts'
@@ -89,6 +89,7 @@ test(
     expect(run.exitCode).toBe(0)
     const summary = JSON.parse(run.output) as ReplaySummary
     const { delivered, rejected } = summary
+    expect(summaryText({ ...summary, rejectedBy: { blocked: 2 } })).toMatch(/\ndeclined +2\n +2 × blocked\n/)
     expect(delivered.atOnce + delivered.afterWaiting + rejected).toBe(summary.purchases)
     expect(summary.verdicts['10']).toBeGreaterThan(0)
     expect(summary.proofs.map(({ verdict }) => verdict)).toEqual(expect.arrayContaining(['11', '10']))

@@ -31,7 +31,8 @@ export function addReportCommand(testnet: Command): void {
       output.result({ page, outcome, reasons, blocks, tokens }, result =>
         pairs([
           ['page', result.page],
-          ['outcome', [result.outcome, ...result.reasons].join('\n')],
+          ['outcome', result.outcome],
+          ...result.reasons.map(reason => ['', reason] as const),
           ['blocks', result.blocks],
           ['tokens decided', result.tokens],
         ]),

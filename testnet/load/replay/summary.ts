@@ -189,10 +189,10 @@ export function summarize(
 const ms = (value: number | null): string => (value === null ? '-' : `${value} ms`)
 
 /** How many there are in all, and how many for each reason, the most frequent first. */
-function countsText(counts: Readonly<Record<string, number>>): string {
+function countRows(name: string, counts: Readonly<Record<string, number>>): (readonly [string, unknown])[] {
   const reasons = Object.entries(counts).sort(([, a], [, b]) => b - a)
   const all = reasons.reduce((sum, [, count]) => sum + count, 0)
-  return [String(all), ...reasons.map(([reason, count]) => `  ${count} × ${reason}`)].join('\n')
+  return [[name, all], ...reasons.map(([reason, count]) => ['', `  ${count} × ${reason}`] as const)]
 }
 
 function booksText({ holds, decided, checks }: BooksSummary): string {
@@ -258,8 +258,8 @@ export function summaryText(summary: ReplaySummary): string {
       ['purchases', summary.purchases],
       ['delivered at once', delivered.atOnce],
       ['delivered after waiting', delivered.afterWaiting],
-      ['declined', countsText(summary.rejectedBy)],
-      ['not answered', Object.keys(summary.unanswered).length === 0 ? undefined : countsText(summary.unanswered)],
+      ...countRows('declined', summary.rejectedBy),
+      ...(Object.keys(summary.unanswered).length === 0 ? [] : countRows('not answered', summary.unanswered)),
       ['call to delivery', `p50 ${ms(latency.p50Ms)}, p99 ${ms(latency.p99Ms)}`],
       [
         'waiting',
