@@ -1,5 +1,8 @@
 import { defineConfig } from 'vitest/config'
 
+/** Tests of how soon a page shows something. Beside other tests they would measure those. */
+const timed = ['testnet/console/console.test.ts']
+
 export default defineConfig({
   test: {
     // Tests wait for clocks, disks and each other a third of the time, so this keeps two cores busy, and no more.
@@ -23,9 +26,14 @@ export default defineConfig({
         test: {
           name: 'programs',
           include: ['{node,cli,testnet}/**/*.test.ts', '*.test.ts'],
+          exclude: timed,
           // Tests start hundreds of processes: the program is built for them first.
           globalSetup: 'cli/build.js',
         },
+      },
+      {
+        extends: true,
+        test: { name: 'alone', include: timed, globalSetup: 'cli/build.js', sequence: { groupOrder: 1 } },
       },
     ],
   },

@@ -80,7 +80,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
 
   test('shows four validators within a second of opening', async () => {
     const tookMs: number[] = []
-    // the machine is shared with other tests: one of three openings shows what the page takes
+    // the browser is still starting at first: the best of three openings shows what the page takes
     for (let opening = 0; opening < 3; opening++) {
       await browser.goto(server.url)
       tookMs.push(await browser.until(`${voting} === 4`))
