@@ -9,6 +9,7 @@ export default defineConfig({
     maxWorkers: 3,
     // No file leaves anything behind in its process: what is loaded, libp2p and all, is loaded once for a worker and not for each of some 150 files.
     isolate: false,
+    setupFiles: ['node/testing/leftovers.ts'],
     // A simulated build is one large file, and finished.
     server: { deps: { external: [/\/\.build\//] } },
     testTimeout: 60_000,

@@ -268,8 +268,7 @@ describe('a code', () => {
     const ask = async (): Promise<number> => {
       signed.mockClear()
       expect(await signedCall(caller, peer(), 'GET', '/account')).toEqual({ name: 'alice' })
-      // the spy sees the whole process, which other test files have used
-      return signed.mock.calls.filter(([, , key]) => key === alice.key.handle || key === bank.key.handle).length
+      return signed.mock.calls.length
     }
     expect([await ask(), await ask(), await ask()]).toEqual([2, 0, 0])
     // as if the service had answered under another key before

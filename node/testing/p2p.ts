@@ -1,6 +1,6 @@
 // Hosts on loopback for the network's tests: keys from numbers, admission by a table that a test may change.
 
-import { afterEach, vi } from 'vitest'
+import { onTestFinished, vi } from 'vitest'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import {
   createHost,
@@ -25,26 +25,10 @@ export interface TestHost {
   events: NetworkEvent[]
 }
 
-const toStop: (() => Promise<void>)[] = []
-const unhandled: unknown[] = []
-const onUnhandled = (reason: unknown): void => {
-  unhandled.push(reason)
-}
-process.on('unhandledRejection', onUnhandled)
-process.on('uncaughtException', onUnhandled)
-
 /** Stops something after the test; what was added last stops first. */
 export function stopAfter(stop: () => Promise<void> | void): void {
-  toStop.push(async () => stop())
+  onTestFinished(stop)
 }
-
-afterEach(async () => {
-  for (const stop of toStop.splice(0).reverse()) await stop()
-  // wait one turn, to see what was rejected during the stop
-  await new Promise(resolve => setImmediate(resolve))
-  const seen = unhandled.splice(0)
-  if (seen.length > 0) throw new AggregateError(seen, `unhandled: ${seen.map(String).join('; ')}`)
-})
 
 /** Creates a host that is not started; `admitted` gives the roles by peer id. */
 export async function createTestHost(
