@@ -1,7 +1,7 @@
 // Code that knows nothing of a simulated world, for the test of its build.
 import { randomBytes, randomInt } from 'node:crypto'
 import { createServer } from 'node:http'
-import { connect } from 'node:net'
+import { connect, Server } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { systemRandom } from '../../node/p2p/backoff.ts'
 
@@ -38,4 +38,20 @@ export function streamTwoParts(onBytes: (bytes: Buffer) => void): void {
     response.write('a')
     response.write('b')
   }).listen(at, () => connect(at).on('data', onBytes).write('GET / HTTP/1.1\r\nHost: a\r\n\r\n'))
+}
+
+/** Writes a megabyte at a time to somebody who reads all the while. */
+export function sendMegabytes(count: number, onBytes: (bytes: Buffer) => void): void {
+  const at = { port: 8080 }
+  new Server({}, socket => socket.on('data', onBytes)).listen(at, () => {
+    const socket = connect(at)
+    for (let sent = 0; sent < count; sent++) socket.write(Buffer.alloc(1_000_000))
+  })
+}
+
+/** Gives up a connection before it stands, and does not listen for errors, like libp2p when it stops. */
+export function giveUpDialling(onClose: () => void): void {
+  const dialling = new AbortController()
+  connect({ port: 8080, signal: dialling.signal }).on('close', onClose)
+  dialling.abort()
 }

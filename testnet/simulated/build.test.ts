@@ -1,7 +1,15 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { buildSimulated } from './build.ts'
 
 type Fixture = typeof import('./build.fixture.ts')
+
+/** Runs code as the only process of a world, for a second. */
+async function inWorld(start: (fixture: Fixture) => void): Promise<void> {
+  const fixture: Fixture = await import(await buildSimulated('testnet/simulated/build.fixture.ts'))
+  const scheduler = new fixture.Scheduler(1)
+  scheduler.after(0, scheduler.party('a').start(), () => start(fixture))
+  await scheduler.run({ until: 1_000 })
+}
 
 describe('the simulated build', () => {
   it('runs code in virtual time and with the chance of a seed', async () => {
@@ -22,12 +30,21 @@ describe('the simulated build', () => {
   })
 
   it('sends the same HTTP chunks on every version of Node', async () => {
-    const fixture: Fixture = await import(await buildSimulated('testnet/simulated/build.fixture.ts'))
-    const scheduler = new fixture.Scheduler(1)
     const received: Buffer[] = []
-    scheduler.after(0, scheduler.party('a').start(), () => fixture.streamTwoParts(bytes => received.push(bytes)))
-    await scheduler.run({ until: 1_000 })
+    await inWorld(({ streamTwoParts }) => streamTwoParts(bytes => received.push(bytes)))
     expect(received.join('')).toContain('1\r\na\r\n1\r\nb\r\n')
+  })
+
+  it('lets a writer go on once its peer has read what was on the way', async () => {
+    const received: Buffer[] = []
+    await inWorld(({ sendMegabytes }) => sendMegabytes(5, bytes => received.push(bytes)))
+    expect(Buffer.concat(received).length).toBe(5_000_000)
+  })
+
+  it('closes an aborted socket without an uncaught error, as Node does', async () => {
+    const onClose = vi.fn()
+    await inWorld(({ giveUpDialling }) => giveUpDialling(onClose))
+    expect(onClose).toHaveBeenCalledOnce()
   })
 
   it('plants bugs, and refuses those that do not fit', async () => {

@@ -38,14 +38,14 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     })
   })
   const onError = (error: unknown): void => (currentLife()?.onError ?? fail)(error)
-  process.on('unhandledRejection', onError)
+  process.on('unhandledRejection', onError).on('uncaughtException', onError)
   try {
     const { warmUp, faults, settle } = manifest.phases
     const until = warmUp + faults + settle + othersMs
     const isDone = (): boolean => result !== undefined || failure !== undefined
     await scheduler.run({ until, eventsMax: options.eventsMax ?? Number.POSITIVE_INFINITY, isDone })
   } finally {
-    process.off('unhandledRejection', onError)
+    process.off('unhandledRejection', onError).off('uncaughtException', onError)
   }
   if (failure) throw failure.error
   if (!result) throw new Error('the experiment does not end')

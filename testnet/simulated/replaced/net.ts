@@ -3,7 +3,7 @@
 
 import { EventEmitter } from 'node:events'
 import * as real from 'node:net'
-import { Duplex } from 'node:stream'
+import { addAbortSignal, Duplex } from 'node:stream'
 import { chargePacket } from '../costs.ts'
 import { systemError } from '../files.ts'
 import { currentLife, currentScheduler, type Life, perWorld, type ScheduledEvent } from '../scheduler.ts'
@@ -96,9 +96,7 @@ export class Socket extends Duplex {
     this.connecting = true
     this.localPort = ports().free()
     if (onConnect) this.once('connect', onConnect)
-    const abort = (): unknown => this.destroy(signal!.reason as Error)
-    signal?.addEventListener('abort', abort, { once: true })
-    this.once('close', () => signal?.removeEventListener('abort', abort))
+    if (signal) addAbortSignal(signal, this)
     const answer = (run: () => void): void =>
       void scheduler.after(packetMs(), this.#life, () => !this.destroyed && run())
     scheduler.after(packetMs(), undefined, () => {
@@ -145,7 +143,7 @@ export class Socket extends Duplex {
       const packet = this.#held.shift()
       if (packet === undefined || typeof packet === 'string') {
         if (packet) this.push(null)
-        return
+        break
       }
       this.#heldBytes -= packet.length
       this.bytesRead += packet.length
