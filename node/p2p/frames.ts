@@ -45,19 +45,23 @@ export class FrameDecoder {
       this.#isOwned = false
       return
     }
-    const needed = buffered + chunk.byteLength
-    if (!this.#isOwned || this.#end + chunk.byteLength > this.#buffer.byteLength) {
-      // doubles, so that a frame arriving byte by byte is not copied for every byte
-      const larger =
-        needed > this.#buffer.byteLength / 2 ? new Uint8Array(needed * 2) : new Uint8Array(this.#buffer.byteLength)
-      larger.set(this.#buffer.subarray(this.#start, this.#end))
-      this.#buffer = larger
-      this.#start = 0
-      this.#end = buffered
-      this.#isOwned = true
-    }
+    if (!this.#isOwned || this.#end + chunk.byteLength > this.#buffer.byteLength)
+      this.#makeRoom(buffered + chunk.byteLength)
     this.#buffer.set(chunk, this.#end)
     this.#end += chunk.byteLength
+  }
+
+  /** Leaves as much room again, so that a frame arriving byte by byte is not copied for every byte. */
+  #makeRoom(needed: number): void {
+    if (this.#isOwned && needed * 2 <= this.#buffer.byteLength) this.#buffer.copyWithin(0, this.#start, this.#end)
+    else {
+      const larger = Buffer.allocUnsafeSlow(needed * 2)
+      larger.set(this.#buffer.subarray(this.#start, this.#end))
+      this.#buffer = larger
+      this.#isOwned = true
+    }
+    this.#end -= this.#start
+    this.#start = 0
   }
 
   /**
@@ -75,8 +79,7 @@ export class FrameDecoder {
     if (this.bufferedBytes < framePrefixBytes + length) return undefined
     const from = this.#start + framePrefixBytes
     // copied, so that keeping a small frame does not keep the whole read buffer alive
-    const frame = new Uint8Array(length)
-    frame.set(this.#buffer.subarray(from, from + length))
+    const frame = new Uint8Array(this.#buffer.subarray(from, from + length))
     this.#start = from + length
     if (this.#start === this.#end) {
       this.#buffer = new Uint8Array(0)

@@ -47,9 +47,10 @@ export const wholeRange: KeyRange = { gte: Uint8Array.of(0), lt: Uint8Array.of(0
 /** Bytes that the checksum adds to a value. */
 export const checksumBytes = 4
 
-/** Encodes a value for storage: payload, then CRC-32 of key ‖ payload. */
-export function toStored(key: Uint8Array, payload: Uint8Array): Uint8Array {
-  const stored = Buffer.allocUnsafe(payload.length + checksumBytes)
+/** Encodes a value for storage: payload, then CRC-32 of key ‖ payload. Uses `spare` for it if it fits. */
+export function toStored(key: Uint8Array, payload: Uint8Array, spare?: Buffer): Uint8Array {
+  const length = payload.length + checksumBytes
+  const stored = spare && length <= spare.length ? spare.subarray(0, length) : Buffer.allocUnsafe(length)
   stored.set(payload)
   stored.writeUInt32LE(crc32(payload, crc32(key)), payload.length)
   return stored

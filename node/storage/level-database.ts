@@ -199,6 +199,9 @@ async function assertUnlocked(location: string): Promise<void> {
   }
 }
 
+/** LevelDB copies a value as it is put into a batch, so one buffer serves all. */
+const spare = Buffer.allocUnsafeSlow(64 * 1024)
+
 class LevelStore implements LevelDatabase {
   readonly location: string
   readonly opened: FilesReport | undefined
@@ -359,7 +362,7 @@ class LevelStore implements LevelDatabase {
     // A chained batch takes a fifth of the time of an array of operations (measured: 3 against 15 µs each).
     const batch = this.#level.batch()
     const add = (op: WriteOp): void => {
-      if (op.type === 'put') batch.put(op.key, toStored(op.key, op.value))
+      if (op.type === 'put') batch.put(op.key, toStored(op.key, op.value, spare))
       else batch.del(op.key)
     }
     for (const { ops } of joined) ops.forEach(add)
