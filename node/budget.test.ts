@@ -24,7 +24,7 @@ const body = {
 function costOfOne(): number {
   const heading = { network: zeroDigest, signer: zeroDigest, number: 1, previous: zeroDigest }
   const signed = signRecord<Publication>({ ...heading, ...body }, keyOf('bank'))
-  const answer = answerOf(signed.record, signed.digest, undefined, undefined, [])
+  const answer = answerOf(signed.record, signed.digest, undefined, undefined)
   const draft = new MapDraft()
   const at = { height: 1, time: 0 }
   chargeBudgets(draft, [signed], [answer], at, { clientBytesPerDay: dayMs, blockBytes: 1_024 + 64 })

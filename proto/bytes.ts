@@ -28,6 +28,19 @@ export function toLatin1(bytes: Uint8Array): string {
   return text
 }
 
+/** Writes what `toLatin1` returned. For a hash, this is faster than any call into Node. */
+export function putLatin1(text: string, bytes: Uint8Array, at: number): void {
+  for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i)
+}
+
+/** Returns a view for reading and writing the bytes four at a time. */
+export const wordsOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+
+/** Copies a multiple of four bytes. `set` would need a subarray, which takes longer to make than a signature to copy. */
+export function copyWords(from: DataView, start: number, length: number, to: DataView, at: number): void {
+  for (let i = 0; i < length; i += 4) to.setInt32(at + i, from.getInt32(start + i, true), true)
+}
+
 // Node 20's own btoa and atob look at each character in JavaScript: 30 µs for a certificate, where Buffer takes 1.
 
 /** Encodes bytes as base64 (RFC 4648). */
@@ -70,7 +83,8 @@ const hexValues = Uint8Array.from({ length: 128 }, (_, code) => {
   return value < 0 ? 255 : value
 })
 
-function putHex(hex: string, bytes: Uint8Array, at: number): void {
+/** Writes lower-case hex as bytes. Throws RangeError on anything else. */
+export function putHex(hex: string, bytes: Uint8Array, at: number): void {
   // an invalid digit sets a bit above the low eight
   let bad = hex.length & 1
   for (let i = 0; i + 1 < hex.length; i += 2) {

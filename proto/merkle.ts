@@ -1,7 +1,7 @@
 // Merkle trees with the shape and domain separation of RFC 9162, section 2.1.
-import { bytesOfHex } from './bytes.ts'
+import { bytesOfHex, putLatin1, toHex } from './bytes.ts'
 import { assert, MupibError } from './errors.ts'
-import { sha256, sha256Of, zeroDigest } from './hash.ts'
+import { type Digest, sha256, sha256Latin1, sha256Of, zeroDigest } from './hash.ts'
 import { limits } from './limits.ts'
 
 const leafPrefix = Uint8Array.of(0)
@@ -12,21 +12,27 @@ export function leafHash(...content: readonly Uint8Array[]): Uint8Array {
 }
 
 const nodeBuffer = new Uint8Array(65)
+nodeBuffer[0] = 1
 
 export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
-  nodeBuffer[0] = 1
   nodeBuffer.set(left, 1)
   nodeBuffer.set(right, 33)
   return sha256(nodeBuffer)
+}
+
+function nodeHashOfLatin1(left: string, right: string): string {
+  putLatin1(left, nodeBuffer, 1)
+  putLatin1(right, nodeBuffer, 33)
+  return sha256Latin1(nodeBuffer)
 }
 
 const emptyRoot = bytesOfHex(zeroDigest)
 
 // Pairs level by level and passes an odd last node up unchanged; this gives the same tree as RFC 9162's recursive
 // split.
-function levelAbove(level: readonly Uint8Array[]): Uint8Array[] {
-  const above: Uint8Array[] = []
-  for (let i = 0; i + 1 < level.length; i += 2) above.push(nodeHash(level[i]!, level[i + 1]!))
+function levelAbove<Hash>(level: readonly Hash[], join: (left: Hash, right: Hash) => Hash): Hash[] {
+  const above: Hash[] = []
+  for (let i = 0; i + 1 < level.length; i += 2) above.push(join(level[i]!, level[i + 1]!))
   if (level.length % 2 === 1) above.push(level[level.length - 1]!)
   return above
 }
@@ -35,14 +41,23 @@ function levelAbove(level: readonly Uint8Array[]): Uint8Array[] {
 export function merkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
   if (leaves.length === 0) return emptyRoot
   let level = leaves
-  while (level.length > 1) level = levelAbove(level)
+  while (level.length > 1) level = levelAbove(level, nodeHash)
   return level[0]!
+}
+
+/** Does the same for hashes as `sha256Latin1` returns them, without an array for each node. */
+export function merkleRootOfLatin1(leaves: readonly string[]): Digest {
+  let level = leaves
+  while (level.length > 1) level = levelAbove(level, nodeHashOfLatin1)
+  const root = new Uint8Array(32)
+  putLatin1(level[0] ?? '', root, 0)
+  return toHex(root)
 }
 
 /** Returns all levels of the tree, the leaf hashes first and the root last. */
 export function merkleLevels(leaves: readonly Uint8Array[]): readonly (readonly Uint8Array[])[] {
   const levels = [leaves]
-  for (let level = leaves; level.length > 1; levels.push(level)) level = levelAbove(level)
+  for (let level = leaves; level.length > 1; levels.push(level)) level = levelAbove(level, nodeHash)
   return levels
 }
 

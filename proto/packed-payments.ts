@@ -1,7 +1,7 @@
 // The payments of a token block or return where they stand in its bytes. Validators look at each of thousands of
 // tokens several times. Objects for them would take more time than hashing them, and the collector would copy them as
 // long as their record waits.
-import { type Reader, toHex } from './bytes.ts'
+import { copyWords, type Reader, toHex, wordsOf } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import { signatureBytes } from './keys.ts'
 import type { Payment, Token } from './token.ts'
@@ -16,6 +16,7 @@ const tokenBytes = 1 + 4 + signatureBytes
 /** A token is named by where it begins in the bytes: see `first` and `after`. */
 export class PackedPayments {
   readonly #bytes: Uint8Array
+  readonly #words: DataView
   readonly #starts: number[] = []
   /** Number of all tokens. */
   readonly tokens: number = 0
@@ -23,10 +24,11 @@ export class PackedPayments {
   /** @param offset where the first of `count` payments begins */
   constructor(bytes: Uint8Array, offset: number, count: number) {
     this.#bytes = bytes
+    this.#words = wordsOf(bytes)
     let at = offset
     for (let i = 0; i < count; i++) {
       this.#starts.push(at)
-      const tokens = this.#u32(at + countAt)
+      const tokens = this.#words.getUint32(at + countAt)
       this.tokens += tokens
       at += headBytes + tokens * tokenBytes
     }
@@ -36,18 +38,13 @@ export class PackedPayments {
     return this.#starts.length
   }
 
-  #u32(at: number): number {
-    const bytes = this.#bytes
-    return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
-  }
-
   #view(start: number, length: number): Uint8Array {
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + start, length)
   }
 
   /** Returns the number of a payment's tokens. */
   sizeOf(payment: number): number {
-    return this.#u32(this.#starts[payment]! + countAt)
+    return this.#words.getUint32(this.#starts[payment]! + countAt)
   }
 
   /** Returns the first token of a payment. */
@@ -65,20 +62,22 @@ export class PackedPayments {
   }
 
   index(token: number): number {
-    return this.#u32(token + 1)
+    return this.#words.getUint32(token + 1)
   }
 
   /** Copies the token's index and signature, as they are hashed. */
-  copyToken(token: number, to: Uint8Array, at: number): void {
-    const bytes = this.#bytes
-    for (let i = 1; i < tokenBytes; i++) to[at + i - 1] = bytes[token + i]!
+  copyToken(token: number, to: DataView, at: number): void {
+    copyWords(this.#words, token + 1, tokenBytes - 1, to, at)
   }
 
   /** Copies the payment's time and information, as they are hashed. */
-  copyHead(payment: number, to: Uint8Array, at: number): void {
-    const bytes = this.#bytes
-    const start = this.#starts[payment]!
-    for (let i = 0; i < signatureAt; i++) to[at + i] = bytes[start + i]!
+  copyHead(payment: number, to: DataView, at: number): void {
+    copyWords(this.#words, this.#starts[payment]!, signatureAt, to, at)
+  }
+
+  /** Copies the holder's signature. */
+  copySignature(payment: number, to: DataView, at: number): void {
+    copyWords(this.#words, this.#starts[payment]! + signatureAt, signatureBytes, to, at)
   }
 
   /** Returns the holder's signature. */
@@ -96,7 +95,7 @@ export class PackedPayments {
     for (let token = this.first(payment); tokens.length < this.sizeOf(payment); token = this.after(token))
       tokens.push(this.token(token))
     return {
-      time: this.#u32(start) * 2 ** 32 + this.#u32(start + 4),
+      time: this.#words.getUint32(start) * 2 ** 32 + this.#words.getUint32(start + 4),
       information: toHex(this.#view(start + 8, 32)),
       signature: this.signature(payment),
       tokens,

@@ -112,7 +112,7 @@ export class TokenHasher {
 
   /** Returns the hash of a token in a record's bytes as `sha256Latin1` does. */
   packed(payments: PackedPayments, token: number): string {
-    payments.copyToken(token, this.#buffer, this.#at + 32)
+    payments.copyToken(token, this.#view, this.#at + 32)
     return sha256Latin1(this.#buffer)
   }
 

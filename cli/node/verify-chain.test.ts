@@ -41,7 +41,7 @@ function recordOf(number: number): { signed: SignedRecord<Revocation>; answer: A
     },
     keyOf('authority'),
   )
-  return { signed, answer: answerOf(signed.record, signed.digest, undefined, undefined, []) }
+  return { signed, answer: answerOf(signed.record, signed.digest, undefined, undefined) }
 }
 
 interface Made {
@@ -186,7 +186,7 @@ describe('verifyChain', () => {
     'an answer that was not certified': [
       made => {
         const { record, digest } = made[2]!.records[0]!
-        return finalBlockOperations(made[2]!.stored, [answerOf(record, digest, 'times', undefined, [])], []).slice(4, 5)
+        return finalBlockOperations(made[2]!.stored, [answerOf(record, digest, 'times', undefined)], []).slice(4, 5)
       },
       /block 2, record [0-9a-f]{64}: its answer is not the certified one/,
     ],

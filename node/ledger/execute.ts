@@ -32,7 +32,7 @@ import { examine, type NumberReuse } from './admission.ts'
 import { type BudgetLimits, chargeBudgets, overBudget } from './budget.ts'
 import { applyClose, applyOpen } from './channels.ts'
 import { type Presented, verdictOf } from './judgement.ts'
-import { writeTransactionLeaf } from './leaf-writer.ts'
+import { writeTransactionLeaves } from './leaf-writer.ts'
 import { type Answer, answerOf, channelAnswer, refusalAnswer, verdictRoot } from './leaves.ts'
 import { applyMembership, applyRevocation, type Moment, type Signer } from './members.ts'
 import { applyPublication, Publications } from './publications.ts'
@@ -183,7 +183,8 @@ class Execution {
   readonly #checks: BlockChecks
   readonly #answers: Answer[] = []
   readonly #evidence: NumberReuse[] = []
-  readonly #verdicts: Record<Verdict, number> = { '11': 0, '01': 0, '10': 0, '00': 0 }
+  /** Tokens by the code of their reason. */
+  readonly #reasons = new Uint32Array(reasons.length)
   /** Sequences and numbers of the records that this block refused. */
   readonly #refused = new Set<string>()
   readonly #decisionsBefore: number
@@ -225,12 +226,14 @@ class Execution {
     if (this.#decisions !== this.#decisionsBefore)
       putRow(this.#draft, ledgerRow, { ...getRow(this.#draft, ledgerRow)!, decisions: this.#decisions })
     const answers = this.#answers
+    const verdicts = { '11': 0, '01': 0, '10': 0, '00': 0 }
+    for (const [code, reason] of reasons.entries()) verdicts[verdictOf[reason]] += this.#reasons[code]!
     return {
       verdictRoot: verdictRoot(answers),
       stateRoot: this.#draft.root(),
       answers,
       evidence: this.#evidence,
-      verdicts: this.#verdicts,
+      verdicts,
     }
   }
 
@@ -272,7 +275,7 @@ class Execution {
         return this.#applyChannel(record, digest, sequence)
     }
     this.#accept(record, digest, sequence, 0)
-    this.#answers.push(answerOf(record, digest, undefined, undefined, []))
+    this.#answers.push(answerOf(record, digest, undefined, undefined))
     return undefined
   }
 
@@ -331,8 +334,8 @@ class Execution {
     this.#decisions = presented.decision
     putDecision(this.#draft, presented.decision, digest, judgement.hashes.signed)
     this.#accept(record, digest, sequence, presented.decision)
-    for (const code of judgement.reason) this.#verdicts[verdictOf[reasons[code]!]] += 1
-    const leaves = judgement.payments.map((_, transaction) => writeTransactionLeaf(presented, judgement, transaction))
+    for (const code of judgement.reason) this.#reasons[code]! += 1
+    const leaves = writeTransactionLeaves(presented, judgement)
     this.#answers.push(answerOf(record, digest, undefined, status, leaves))
   }
 }

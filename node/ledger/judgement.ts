@@ -1,6 +1,6 @@
 // The tokens of one record in columns: their hashes and whether they were published, then their verdicts.
-import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { type Digest, domainPrefix, sha256 } from '../../proto/hash.ts'
+import { bytesOfHex, copyWords, putLatin1, toHex, wordsOf } from '../../proto/bytes.ts'
+import { type Digest, domainPrefix, sha256Latin1 } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { PackedPayments } from '../../proto/packed-payments.ts'
 import { groupDigest, type TokenGroup, TokenHasher } from '../../proto/token.ts'
@@ -80,14 +80,14 @@ export interface JudgedPayment {
 export interface PaymentHashes {
   readonly groups: readonly Uint8Array[]
   /** Of every token, 32 bytes each. */
-  readonly tokens: Uint8Array
+  readonly tokens: DataView
   /** Digest and holder's signature of each payment, as stored by `putDecision`. */
   readonly signed: Uint8Array
 }
 
 /** Exists only while its record is executed. */
 export class Judgement {
-  readonly payments: readonly JudgedPayment[]
+  readonly payments: JudgedPayment[] = []
   readonly hashes: PaymentHashes
   /** 1 if the token matches its publication. */
   readonly matched: Uint8Array
@@ -107,31 +107,27 @@ export class Judgement {
   constructor(payments: PackedPayments, hashes: PaymentHashes, partial: boolean) {
     const { tokens } = payments
     let start = 0
-    this.payments = Array.from({ length: payments.count }, (_, transaction) => {
-      const judged = { start, count: payments.sizeOf(transaction), whole: true }
-      start += judged.count
-      return judged
-    })
+    for (let transaction = 0; transaction < payments.count; transaction++) {
+      const count = payments.sizeOf(transaction)
+      this.payments.push({ start, count, whole: true })
+      start += count
+    }
     this.hashes = hashes
-    this.matched = new Uint8Array(tokens)
-    this.reason = new Uint8Array(tokens)
-    this.use = new Uint8Array(tokens)
-    this.charged = new Uint8Array(tokens)
+    const columns = new ArrayBuffer(4 * tokens)
+    this.matched = new Uint8Array(columns, 0, tokens)
+    this.reason = new Uint8Array(columns, tokens, tokens)
+    this.use = new Uint8Array(columns, 2 * tokens, tokens)
+    this.charged = new Uint8Array(columns, 3 * tokens, tokens)
     this.partial = partial
   }
 
   payloadBytes(transaction: number): Uint8Array {
-    return this.signedBytes(transaction).subarray(0, 32)
+    const start = transaction * decidedPaymentBytes
+    return this.hashes.signed.subarray(start, start + 32)
   }
 
   payloadOf(transaction: number): Digest {
     return toHex(this.payloadBytes(transaction))
-  }
-
-  /** Returns a payment's digest and its holder's signature. */
-  signedBytes(transaction: number): Uint8Array {
-    const start = transaction * decidedPaymentBytes
-    return this.hashes.signed.subarray(start, start + decidedPaymentBytes)
   }
 
   /**
@@ -154,8 +150,7 @@ export class Judgement {
       const { publication, asPublished, isUsers } = groups[payments.group(token)]!
       const index = payments.index(token)
       if (!publication || !asPublished || index >= publication.row.count) continue
-      const published = publication.segmentOf(index).hashes
-      if (!isSameHash(published, (index % segmentTokens) * 32, this.hashes.tokens, at * 32)) continue
+      if (!publication.segmentOf(index).hasHash(index % segmentTokens, this.hashes.tokens, at * 32)) continue
       if (!isUsers) return false
       this.matched[at] = 1
     }
@@ -164,58 +159,52 @@ export class Judgement {
 }
 
 const hasher = new TokenHasher()
+const payloadPrefix = domainPrefix('payload')
+const payloadHeadBytes = payloadPrefix.length + 8 + 32 + 4
+/** What a payment's digest is the hash of, like in `payloadDigest` of proto/token.ts. */
+const payload = new Uint8Array(payloadHeadBytes + limits.blockTokens * 32 + 4 + limits.nameBytes)
+const payloadWords = wordsOf(payload)
+payload.set(payloadPrefix)
 
 export function hashPayments({ network, groups: presented, payments, member }: Presented): PaymentHashes {
   const networkBytes = bytesOfHex(network)
   const groups = presented.map(group => groupDigest(networkBytes, group))
-  const tokens = Buffer.alloc(payments.tokens * 32)
-  const signed = new Uint8Array(payments.count * decidedPaymentBytes)
-  let start = 0
-  for (let transaction = 0; transaction < payments.count; transaction++) {
-    const end = hashTokens(payments, transaction, groups, tokens, start)
+  const signedBytes = payments.count * decidedPaymentBytes
+  const both = new ArrayBuffer(signedBytes + payments.tokens * 32)
+  const signed = new Uint8Array(both, 0, signedBytes)
+  const signedWords = wordsOf(signed)
+  const tokens = new DataView(both, signedBytes)
+  for (let transaction = 0, start = 0; transaction < payments.count; transaction++) {
     const at = transaction * decidedPaymentBytes
-    signed.set(hashPayload(payments, transaction, tokens.subarray(start, end), member), at)
-    signed.set(payments.signature(transaction), at + 32)
-    start = end
+    putLatin1(sha256Latin1(fillPayload(payments, transaction, groups, member)), signed, at)
+    payments.copySignature(transaction, signedWords, at + 32)
+    const length = payments.sizeOf(transaction) * 32
+    copyWords(payloadWords, payloadHeadBytes, length, tokens, start)
+    start += length
   }
   return { groups, tokens, signed }
 }
 
-/** Writes the hashes of a payment's tokens, and returns where they end. */
-function hashTokens(
+/** Hashes a payment's tokens into `payload`, adds the rest, and returns the part in use. */
+function fillPayload(
   payments: PackedPayments,
   transaction: number,
   groups: readonly Uint8Array[],
-  hashes: Buffer,
-  start: number,
-): number {
-  const end = start + payments.sizeOf(transaction) * 32
+  member: string,
+): Uint8Array {
+  const count = payments.sizeOf(transaction)
+  payments.copyHead(transaction, payloadWords, payloadPrefix.length)
+  payloadWords.setUint32(payloadHeadBytes - 4, count)
+  const end = payloadHeadBytes + count * 32
   let before = -1
-  for (let at = start, token = payments.first(transaction); at < end; at += 32, token = payments.after(token)) {
+  for (let at = payloadHeadBytes, token = payments.first(transaction); at < end; at += 32) {
     const group = payments.group(token)
     if (group !== before) hasher.group(groups[group]!)
     before = group
-    hashes.write(hasher.packed(payments, token), at, 'latin1')
+    putLatin1(hasher.packed(payments, token), payload, at)
+    token = payments.after(token)
   }
-  return end
-}
-
-function isSameHash(a: Uint8Array, atA: number, b: Uint8Array, atB: number): boolean {
-  for (let i = 0; i < 32; i++) if (a[atA + i] !== b[atB + i]) return false
-  return true
-}
-
-const payloadPrefix = domainPrefix('payload')
-const payloadHeadBytes = payloadPrefix.length + 8 + 32 + 4
-const payloadBuffer = Buffer.alloc(payloadHeadBytes + limits.blockTokens * 32 + 4 + limits.nameBytes)
-payloadBuffer.set(payloadPrefix)
-
-/** Computes a payment's digest from its token hashes, like `payloadDigest` in proto/token.ts but without copying. */
-function hashPayload(payments: PackedPayments, transaction: number, hashes: Uint8Array, member: string): Uint8Array {
-  payments.copyHead(transaction, payloadBuffer, payloadPrefix.length)
-  let at = payloadBuffer.writeUInt32BE(hashes.length / 32, payloadHeadBytes - 4)
-  payloadBuffer.set(hashes, at)
-  at = payloadBuffer.writeUInt32BE(member.length, at + hashes.length)
-  at += payloadBuffer.write(member, at, 'ascii')
-  return sha256(payloadBuffer.subarray(0, at))
+  payloadWords.setUint32(end, member.length)
+  putLatin1(member, payload, end + 4)
+  return payload.subarray(0, end + 4 + member.length)
 }

@@ -1,7 +1,9 @@
 // Writes the leaves of payments straight from the columns of a judgement: the same bytes as
 // `encodeTransactionVerdict` in proto/verdict.ts, without an object for each token.
-import { type Digest, domainPrefix, sha256 } from '../../proto/hash.ts'
+import { copyWords, putHex, wordsOf } from '../../proto/bytes.ts'
+import { type Digest, domainPrefix, sha256Latin1 } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
+import { merkleRootOfLatin1 } from '../../proto/merkle.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import type { FirstUse, Reason, Verdict } from '../../proto/verdict.ts'
 import { type Judgement, type Presented, reasonCodes, verdictOf } from './judgement.ts'
@@ -9,10 +11,11 @@ import { decidedPaymentBytes } from './rows.ts'
 
 // RFC 9162 puts 0x00 before a leaf's content; the leaf's domain follows.
 const leafPrefix = Buffer.concat([Uint8Array.of(0), domainPrefix('transactionLeaf')])
-const headBytes = 2 + decidedPaymentBytes + 1 + 4
+const headBytes = leafPrefix.length + 2 + decidedPaymentBytes + 1 + 4
 const tokenBytesMax = 1 + 1 + 4 + 40 + 66
-const buffer = Buffer.alloc(leafPrefix.length + headBytes + limits.blockTokens * tokenBytesMax)
-buffer.set(leafPrefix)
+/** All leaves of a record, each with its prefix. */
+const buffer = new Uint8Array(limits.blockTransactions * headBytes + limits.blockTokens * tokenBytesMax)
+const words = wordsOf(buffer)
 
 const verdictBits: Readonly<Record<Verdict, number>> = { '00': 0, '01': 1, '10': 2, '11': 3 }
 const bitsOfReason = new Uint8Array(Object.keys(reasonCodes).length)
@@ -21,37 +24,44 @@ const flagCharged = 16
 const flagFirstUse = 32
 const flagSerial = 64
 
-const putDigest = (digest: Digest, at: number): number => at + buffer.write(digest, at, 32, 'hex')
-
-function putSerial({ bank, publication }: TokenGroup, start: number): number {
-  let at = putDigest(bank, start)
-  at = buffer.writeUInt32BE(Math.floor(publication / 2 ** 32), at)
-  return buffer.writeUInt32BE(publication % 2 ** 32, at)
+function putSerial({ bank, publication }: TokenGroup, at: number): number {
+  putHex(bank, buffer, at)
+  words.setUint32(at + 32, Math.floor(publication / 2 ** 32))
+  words.setUint32(at + 36, publication >>> 0)
+  return at + 40
 }
 
-function putFirstUse({ record, transaction, payload }: FirstUse, start: number): number {
-  const at = buffer.writeUInt16BE(transaction, putDigest(record, start))
-  return putDigest(payload, at)
+function putFirstUse({ record, transaction, payload }: FirstUse, at: number): number {
+  putHex(record, buffer, at)
+  words.setUint16(at + 32, transaction)
+  putHex(payload, buffer, at + 34)
+  return at + 66
 }
 
-/** A payment's leaf, and its hash in the record's tree. */
-export interface TransactionLeaf {
-  readonly encoded: Uint8Array
-  readonly hash: Uint8Array
+/** The leaves of a record's payments, and the root of the tree over them. */
+export interface TransactionLeaves {
+  readonly encoded: readonly Uint8Array[]
+  readonly root: Digest
 }
 
-export function writeTransactionLeaf(presented: Presented, judgement: Judgement, transaction: number): TransactionLeaf {
+export function writeTransactionLeaves(presented: Presented, judgement: Judgement): TransactionLeaves {
   const { payments, pending } = presented
-  const { count } = judgement.payments[transaction]!
-  let at = buffer.writeUInt16BE(transaction, leafPrefix.length)
-  buffer.set(judgement.signedBytes(transaction), at)
-  at = buffer.writeUInt8(pending && transaction === payments.count - 1 ? 1 : 0, at + decidedPaymentBytes)
-  at = buffer.writeUInt32BE(count, at)
-  at = putTokens(presented, judgement, transaction, at)
-  return {
-    encoded: new Uint8Array(buffer.subarray(leafPrefix.length, at)),
-    hash: sha256(buffer.subarray(0, at)),
-  }
+  const signed = wordsOf(judgement.hashes.signed)
+  const starts = [0]
+  const hashes = judgement.payments.map(({ count }, transaction) => {
+    const start = starts[transaction]!
+    buffer.set(leafPrefix, start)
+    words.setUint16(start + leafPrefix.length, transaction)
+    copyWords(signed, transaction * decidedPaymentBytes, decidedPaymentBytes, words, start + leafPrefix.length + 2)
+    buffer[start + headBytes - 5] = pending && transaction === payments.count - 1 ? 1 : 0
+    words.setUint32(start + headBytes - 4, count)
+    const end = putTokens(presented, judgement, transaction, start + headBytes)
+    starts.push(end)
+    return sha256Latin1(buffer.subarray(start, end))
+  })
+  const all = buffer.slice(0, starts.at(-1))
+  const encoded = hashes.map((_, at) => all.subarray(starts[at]! + leafPrefix.length, starts[at + 1]))
+  return { encoded, root: merkleRootOfLatin1(hashes) }
 }
 
 function putTokens({ groups, payments }: Presented, judgement: Judgement, transaction: number, from: number): number {
@@ -71,7 +81,8 @@ function putTokens({ groups, payments }: Presented, judgement: Judgement, transa
       (firstUse ? flagFirstUse : 0) |
       (ownSerial ? flagSerial : 0)
     buffer[at + 1] = reason
-    at = buffer.writeUInt32BE(payments.index(token), at + 2)
+    words.setUint32(at + 2, payments.index(token))
+    at += 6
     if (ownSerial) at = putSerial(group, at)
     if (firstUse) at = putFirstUse(firstUse, at)
     before = group

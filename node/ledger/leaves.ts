@@ -12,7 +12,7 @@ import {
   type TrustStep,
   transactionLeafHash,
 } from '../../proto/verdict.ts'
-import type { TransactionLeaf } from './leaf-writer.ts'
+import type { TransactionLeaves } from './leaf-writer.ts'
 
 /** The certified answer to one record: its encoded leaf and those of its payments. */
 export interface Answer {
@@ -36,7 +36,7 @@ export function channelAnswer({ kind, signer, number }: LedgerRecord, record: Di
 
 /** Creates the answer to a refused record. */
 export function refusalAnswer(record: LedgerRecord, digest: Digest, refusal: Refusal): Answer {
-  return answerOf(record, digest, refusal, undefined, [])
+  return answerOf(record, digest, refusal, undefined)
 }
 
 /** Creates the answer to a record from its payments' leaves. */
@@ -45,12 +45,11 @@ export function answerOf(
   record: Digest,
   refusal: Refusal | undefined,
   user: TrustStep | undefined,
-  leaves: readonly TransactionLeaf[],
+  { encoded, root }: TransactionLeaves = { encoded: [], root: zeroDigest },
 ): Answer {
-  const transactionsRoot = leaves.length === 0 ? zeroDigest : toHex(merkleRoot(leaves.map(({ hash }) => hash)))
-  const counted = { transactions: leaves.length, transactionsRoot }
+  const counted = { transactions: encoded.length, transactionsRoot: root }
   const verdict = { record, kind, signer, number, refusal, user, channel: undefined, ...counted }
-  return { record, leaf: encodeRecordVerdict(verdict), transactions: leaves.map(({ encoded }) => encoded) }
+  return { record, leaf: encodeRecordVerdict(verdict), transactions: encoded }
 }
 
 /** Returns the root over the leaves of a block's records, on which validators vote together with the state. */

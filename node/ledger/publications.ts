@@ -1,6 +1,7 @@
 // Published tokens and their uses, in segments. One row holds the hashes of tokens issued together, another where
 // each was first used. A block reads each segment once and writes each changed one once.
 
+import { wordsOf } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { sha256 } from '../../proto/hash.ts'
@@ -42,61 +43,55 @@ export function isExpired(state: StateReader, { expiry, outageMs }: PublicationR
 /** Tokens of a publication that share rows. `uses` is the state's own row until the first change. */
 export class Segment {
   readonly hashes: Uint8Array
-  #uses: Uint8Array
-  #changed = false
+  readonly #hashes: DataView
+  #uses: DataView
+  #changed: Uint8Array | undefined
 
   constructor(hashes: Uint8Array, uses: Uint8Array) {
     this.hashes = hashes
-    this.#uses = uses
+    this.#hashes = wordsOf(hashes)
+    this.#uses = wordsOf(uses)
   }
 
   /** Returns the row of uses if it has changed. */
   get changed(): Uint8Array | undefined {
-    return this.#changed ? this.#uses : undefined
+    return this.#changed
   }
 
-  /** Returns whether the token at `slot` was used. A use is never all zeros, because decisions count from 1. */
+  /** Returns whether the token at `slot` was published with the hash that begins at a byte of `hashes`. */
+  hasHash(slot: number, hashes: DataView, at: number): boolean {
+    for (let i = 0; i < 32; i += 4) if (this.#hashes.getInt32(slot * 32 + i) !== hashes.getInt32(at + i)) return false
+    return true
+  }
+
+  /** Returns whether the token at `slot` was used. */
   isUsed(slot: number): boolean {
-    const uses = this.#uses
-    const at = usesHeadBytes + slot * useBytes
-    return (uses[at + 5]! | uses[at + 4]! | uses[at + 3]! | uses[at + 2]! | uses[at + 1]! | uses[at]!) !== 0
+    return this.useOf(slot) !== undefined
   }
 
   useOf(slot: number): UsePlace | undefined {
-    if (!this.isUsed(slot)) return undefined
-    const at = usesHeadBytes + slot * useBytes
-    const view = new DataView(this.#uses.buffer, this.#uses.byteOffset + at, useBytes)
-    return { decision: view.getUint16(0) * 2 ** 32 + view.getUint32(2), transaction: view.getUint16(6) }
-  }
-
-  /** Writes where a token was used (made by `placeBytes`); zeros make it unspent again. */
-  setUse(slot: number, place: Uint8Array): void {
-    if (!this.#changed) {
-      this.#uses = this.#uses.slice()
-      this.#changed = true
-    }
     const uses = this.#uses
     const at = usesHeadBytes + slot * useBytes
-    for (let i = 0; i < useBytes; i++) uses[at + i] = place[i]!
+    const decision = uses.getUint16(at) * 2 ** 32 + uses.getUint32(at + 2)
+    return decision === noPlace.decision ? undefined : { decision, transaction: uses.getUint16(at + 6) }
+  }
+
+  /** Writes where a token was used; `noPlace` makes it unspent again. */
+  setUse(slot: number, { decision, transaction }: UsePlace): void {
+    if (!this.#changed) {
+      const { buffer, byteOffset, byteLength } = this.#uses
+      this.#changed = new Uint8Array(buffer, byteOffset, byteLength).slice()
+      this.#uses = wordsOf(this.#changed)
+    }
+    const at = usesHeadBytes + slot * useBytes
+    this.#uses.setUint16(at, Math.floor(decision / 2 ** 32))
+    this.#uses.setUint32(at + 2, decision >>> 0)
+    this.#uses.setUint16(at + 6, transaction)
   }
 }
 
-/** Encodes where a token was first used. */
-export function placeBytes({ decision, transaction }: UsePlace): Uint8Array {
-  const high = Math.floor(decision / 2 ** 32)
-  return Uint8Array.of(
-    high >>> 8,
-    high,
-    decision >>> 24,
-    decision >>> 16,
-    decision >>> 8,
-    decision,
-    transaction >>> 8,
-    transaction,
-  )
-}
-
-export const noPlace: Uint8Array = new Uint8Array(useBytes)
+/** No use looks like this, because decisions count from 1. */
+export const noPlace: UsePlace = { decision: 0, transaction: 0 }
 
 /** A publication that a block looks into, with the segments read so far. */
 export class OpenPublication {

@@ -31,7 +31,7 @@ import {
   useCodes,
 } from './judgement.ts'
 import { isAlive, type Moment, type Signer, signerOf } from './members.ts'
-import { isExpired, noPlace, type Publications, placeBytes } from './publications.ts'
+import { isExpired, noPlace, type Publications } from './publications.ts'
 import { getRow, payloadRow, putRow, segmentTokens, type UsePlace, useAt, userRow } from './rows.ts'
 import type { StateDraft } from './state.ts'
 
@@ -127,7 +127,7 @@ export class Case {
     const { payments, isReturn, decision } = this.presented
     for (const [transaction, judged] of this.judgement.payments.entries()) {
       const { start, count } = judged
-      const place = placeBytes({ decision, transaction })
+      const place = { decision, transaction }
       let needsHolder = isReturn
       for (let at = start, token = payments.first(transaction); at < start + count; at++, token = payments.after(token))
         if (!this.#spendsUnchecked(token, at, place)) needsHolder = true
@@ -136,7 +136,7 @@ export class Case {
   }
 
   /** Returns whether the token is valid without a check of the bank's signature. */
-  #spendsUnchecked(token: number, at: number, place: Uint8Array): boolean {
+  #spendsUnchecked(token: number, at: number, place: UsePlace): boolean {
     const { payments } = this.presented
     const known = this.#groups[payments.group(token)]!
     if (this.judgement.matched[at] === 0) {
@@ -160,7 +160,7 @@ export class Case {
       judged.whole = false
       return
     }
-    const place = placeBytes({ decision: this.presented.decision, transaction })
+    const place = { decision: this.presented.decision, transaction }
     const end = judged.start + judged.count
     for (let at = judged.start, token = payments.first(transaction); at < end; at++, token = payments.after(token)) {
       const reason = this.#decideToken(token, at, place)
@@ -172,7 +172,7 @@ export class Case {
   }
 
   /** V1 to V5 for one token; marks it if it is valid. */
-  #decideToken(token: number, at: number, place: Uint8Array): number {
+  #decideToken(token: number, at: number, place: UsePlace): number {
     const { payments } = this.presented
     const known = this.#groups[payments.group(token)]!
     const index = payments.index(token)
@@ -218,7 +218,9 @@ export class Case {
    */
   #wasPartial({ start, count }: JudgedPayment, transaction: number): boolean {
     const { matched, partial } = this.judgement
-    if (!partial && !matched.subarray(start, start + count).includes(0)) return false
+    let isPossible = partial
+    for (let at = start; at < start + count; at++) isPossible ||= matched[at] === 0
+    if (!isPossible) return false
     return this.#draft.get(payloadRow.key(this.judgement.payloadBytes(transaction))) !== undefined
   }
 

@@ -10,7 +10,8 @@
 //
 // Hashes are latin1 text of 32 characters. node:crypto creates them in half the time of buffers, and they can be compared
 // and used as keys of maps.
-import * as crypto from 'node:crypto'
+import { putLatin1 } from '../../proto/bytes.ts'
+import { sha256Latin1 } from '../../proto/hash.ts'
 
 /** SHA-256 as latin1 text. */
 export type HashText = string
@@ -36,11 +37,6 @@ const innerBytes = 1 + childCount * hashBytes
 /** Stands for an empty subtree, and is the root of an empty tree. */
 export const emptyHash: HashText = '\0'.repeat(hashBytes)
 
-const hashOf: (bytes: Uint8Array) => HashText =
-  typeof crypto.hash === 'function'
-    ? bytes => crypto.hash('sha256', bytes, 'binary')
-    : bytes => crypto.createHash('sha256').update(bytes).digest('binary')
-
 /** A page. Never changed once it is hashed. */
 export interface Page {
   readonly depth: number
@@ -65,7 +61,7 @@ function asBuffer(bytes: Uint8Array): Buffer {
 }
 
 export function hashKey(key: Uint8Array): HashText {
-  return hashOf(key)
+  return sha256Latin1(key)
 }
 
 let scratch = Buffer.allocUnsafe(4096)
@@ -78,11 +74,11 @@ export function hashRow(key: Uint8Array, row: Uint8Array): HashText {
   scratch.writeUInt32BE(key.length, 1)
   scratch.set(key, 5)
   scratch.set(row, 5 + key.length)
-  return hashOf(scratch.subarray(0, length))
+  return sha256Latin1(scratch.subarray(0, length))
 }
 
 export function hashPage(bytes: Uint8Array): HashText {
-  return hashOf(bytes)
+  return sha256Latin1(bytes)
 }
 
 /** The half byte of a key hash that picks the child of a page at `depth`. */
@@ -133,7 +129,7 @@ export function copyInner(page: Page): Page {
 }
 
 export function setChild(page: Page, nibble: number, hash: HashText): void {
-  page.bytes.write(hash, 1 + nibble * hashBytes, 'latin1')
+  putLatin1(hash, page.bytes, 1 + nibble * hashBytes)
 }
 
 /** A bucket with the sorted entries from `start` to `end`. */
@@ -141,8 +137,8 @@ export function makeBucket(depth: number, entries: readonly Entry[], start: numb
   const bytes = Buffer.allocUnsafe(1 + (end - start) * entryBytes)
   bytes[0] = bucketTag
   for (let i = start, offset = 1; i < end; i++, offset += entryBytes) {
-    bytes.write(entries[i]!.keyHash, offset, 'latin1')
-    bytes.write(entries[i]!.rowHash, offset + hashBytes, 'latin1')
+    putLatin1(entries[i]!.keyHash, bytes, offset)
+    putLatin1(entries[i]!.rowHash, bytes, offset + hashBytes)
   }
   return { depth, sample: entries[start]!.keyHash, bytes }
 }
@@ -188,8 +184,8 @@ export function putIntoBucket(page: Page, entries: readonly Entry[], start: numb
     bytes.set(old.subarray(from, at), to)
     to += at - from
     from = order === 0 ? at + entryBytes : at
-    bytes.write(keyHash, to, 'latin1')
-    bytes.write(rowHash, to + hashBytes, 'latin1')
+    putLatin1(keyHash, bytes, to)
+    putLatin1(rowHash, bytes, to + hashBytes)
     to += entryBytes
   }
   bytes.set(old.subarray(from), to)
