@@ -97,7 +97,10 @@ export class PurchaseLoad {
   /** Ends the load and waits until all payments are answered, up to a limit. Returns whether they are. */
   async drain(limitMs: number, flush: () => Promise<unknown>): Promise<boolean> {
     this.#ending.abort()
-    const answered = this.#shopping.then(() => Promise.all(this.#honest.map(shopper => shopper.reclaim())))
+    const answered = this.#shopping.then(async () => {
+      await Promise.all([this.#thief?.stop(), ...this.#honest.map(shopper => shopper.reclaim())])
+      return true
+    })
     const endsAt = performance.now() + limitMs
     while (performance.now() < endsAt) {
       if (await atMost(flushEveryMs, answered)) return true

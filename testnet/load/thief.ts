@@ -53,7 +53,7 @@ export class Thief {
     let seen = 0
     while (!signal.aborted) {
       for (const entry of wallet.book.openEntries) {
-        if (entry.kind !== 'payment' || entry.number <= seen) continue
+        if (signal.aborted || entry.kind !== 'payment' || entry.number <= seen) continue
         seen = entry.number
         if (this.#random.fraction() >= this.#rates.thefts) continue
         const record = this.#sign(entry.payment, last)
@@ -80,6 +80,12 @@ export class Thief {
       terms,
     } as const
     return signRecord(block, key)
+  }
+
+  /** Steals no more, and waits for the verdicts on what it has submitted. */
+  async stop(): Promise<void> {
+    this.#ending.abort()
+    await this.#robbing
   }
 
   async close(): Promise<void> {
