@@ -104,7 +104,11 @@ function drawChannels(random: Random): object {
     ...Object.keys(dishonestVendors).map(vendor => ({ vendor })),
   ]
   const size = { count: 1, each: random.between(1, 2), rate: 20, payments: random.between(4, 16) }
-  return { ...size, ahead: random.pick([1, 4]), window: '1s', lasts: '22s', ...random.pick(behaviours) }
+  const ahead = random.pick([1, 4])
+  const behaviour = random.pick(behaviours)
+  // a till can contest a close only if the window outlasts the faults
+  const window = 'client' in behaviour && behaviour.client === 'closes-old' ? '15s' : '1s'
+  return { ...size, ahead, window, lasts: '22s', ...behaviour }
 }
 
 /** Some process dies again and again, others have other troubles, and one may lose its store. */
