@@ -1,4 +1,5 @@
 // The processes of a run as faults treat them: each started, ended and stopped by one at a time, and every life and death of theirs written down.
+import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { toMupibError } from '../../../cli/shared/errors.ts'
@@ -63,6 +64,8 @@ export class Field {
 
   /** `clients` are users whose channels run in processes of their own. */
   constructor(network: RunningNetwork, recorder: Recorder, clients: readonly string[] = []) {
+    // one for each process that is starting
+    setMaxListeners(0, this.#over.signal)
     this.files = network.files
     this.#clients = clients
     this.validators = network.files.validators.map(({ name }) => name)
