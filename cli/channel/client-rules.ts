@@ -19,6 +19,7 @@ import { type ChannelClaim, signClose, verifyClose } from '../../proto/channel/c
 import {
   lockedMessage,
   type Payment,
+  type PaymentContent,
   type Release,
   type SignedPayment,
   signPayment,
@@ -111,10 +112,14 @@ const still = (state: ClientState, ...effects: ClientEffect[]): ClientStep => ({
 /** The item of payment 0, and of units that need no name. */
 export const noItem: Digest = '0'.repeat(64)
 
+/** Returns what the payment with an index says. */
+export function contentOf({ channel, terms, word }: ClientContext, index: number, item: Digest): PaymentContent {
+  return { channel, index, word: word(index), amount: terms.unit * BigInt(index), item }
+}
+
 /** Creates payment 0 of a channel. */
 export function startPayment(context: ClientContext): SignedPayment {
-  const content = { channel: context.channel, index: 0, word: context.word(0), amount: 0n, item: noItem }
-  return signPayment(content, undefined, context.lockKey, context.key)
+  return signPayment(contentOf(context, 0, noItem), undefined, context.lockKey, context.key)
 }
 
 /** Creates the state after payment 0. */
@@ -164,10 +169,8 @@ export function stepClient(context: ClientContext, state: ClientState, event: Cl
 function pay(context: ClientContext, state: ClientState, item: Digest, now: number): ClientStep {
   const refusal = payRefusal(context, state, now)
   if (refusal) return still(state, { type: 'refuse', reason: refusal })
-  const { terms, channel, lockKey, key } = context
   const index = state.made + 1
-  const content = { channel, index, word: context.word(index), amount: terms.unit * BigInt(index), item }
-  const last = signPayment(content, state.last.secret, lockKey, key)
+  const last = signPayment(contentOf(context, index, item), state.last.secret, context.lockKey, context.key)
   const { payment } = last
   return {
     state: { ...state, last, made: index },

@@ -4,20 +4,22 @@ import { systemRandom } from '../../node/p2p/backoff.ts'
 import type { Host } from '../../node/p2p/host.ts'
 import { peerIdFromPublicKey } from '../../node/p2p/host.ts'
 import { type ClientSession, openSession } from '../../node/p2p/sessions.ts'
-import { Reader, Writer } from '../../proto/bytes.ts'
+import { bytesEqual, Reader, Writer } from '../../proto/bytes.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
-import type { Payment } from '../../proto/channel/payment.ts'
+import { lockedMessage, type Payment } from '../../proto/channel/payment.ts'
 import { PaywordChain } from '../../proto/channel/payword-chain.ts'
 import { type ChannelTerms, channelDigest } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { randomSeed, type SigningKey } from '../../proto/keys.ts'
+import type { LockKey, SecretSignature } from '../../proto/locks/lock-suite.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
 import {
   type ClientContext,
   type ClientEffect,
   type ClientEvent,
   type ClientState,
+  contentOf,
   newClient,
   resumedClient,
   startPayment,
@@ -115,11 +117,23 @@ interface Wanted {
 
 type Input = { readonly event: ClientEvent; readonly wanted?: Wanted }
 
+/** A key signs a message always with the same bytes, so a signature can be made before it is needed. */
+function rememberingLast(key: LockKey): LockKey {
+  let last: SecretSignature | undefined
+  return {
+    ...key,
+    sign(message) {
+      if (!last || !bytesEqual(last.message, message)) last = key.sign(message)
+      return last
+    },
+  }
+}
+
 /** A channel from which a client pays. */
 export class ChannelClient {
   readonly #options: ChannelClientOptions
   readonly #context: ClientContext
-  readonly #turns = new Turns<Input>(channelLimits.turnPayments, inputs => this.#turn(inputs))
+  readonly #turns = new Turns<Input>(channelLimits.clientTurnEvents, inputs => this.#turn(inputs))
   #state: ClientState
   #link: ClientSession | undefined
   /** New streams that the rules have not been told about yet. */
@@ -148,7 +162,7 @@ export class ChannelClient {
       terms,
       channel,
       key,
-      lockKey: lockSuite(terms.suite).keyGen(lockSeed),
+      lockKey: rememberingLast(lockSuite(terms.suite).keyGen(lockSeed)),
       word: index => chain.value(index),
       ahead: Math.min(ahead, channelLimits.ahead),
       expiryMarginMs: channelLimits.expiryMarginMs,
@@ -293,6 +307,18 @@ export class ChannelClient {
     }
     await this.#carryOut(effects)
     this.#fill()
+    if (effects.some(({ type }) => type === 'paid')) setImmediate(() => this.#signAhead())
+  }
+
+  /**
+   * Does the slow part of the next payment while the vendor checks the last, guessing that it is for the same item.
+   * Nothing of it is stored or sent until that payment is made.
+   */
+  #signAhead(): void {
+    const { made, last, phase } = this.#state
+    const { lockKey, terms } = this.#context
+    if (phase === 'open' && made < terms.paymentsMax)
+      lockKey.sign(lockedMessage(contentOf(this.#context, made + 1, last.payment.item)))
   }
 
   async #carryOut(effects: readonly ClientEffect[]): Promise<void> {

@@ -19,6 +19,8 @@ export const channelLimits = {
   lockWaitMs: 250,
   /** Payments handled together, with one check of their locks and one write. */
   turnPayments: 256,
+  /** A part of what may be ahead, so that a client signs the next payments while its vendor checks the last. */
+  clientTurnEvents: 16,
   /**
    * Locks that a vendor checks without a pause. Nothing else happens meanwhile, and a BLS lock takes up to a tenth of
    * a second.

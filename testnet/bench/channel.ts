@@ -13,10 +13,11 @@ import { cpuSeconds } from '../network/process-table.ts'
 import { inScratch } from '../shared/scratch.ts'
 import type { BenchRow } from './row.ts'
 
-/** One vendor per measurement. `ahead`: units paid before they are served, and locks that the vendor checks together. */
+/** One vendor per measurement. `ahead`: units paid before they are served. */
 const tills = [
-  { name: 'careful', ahead: 1, way: 'each lock checked on arrival, 1 unit ahead' },
-  { name: 'quick', ahead: 64, way: 'locks checked by 64, up to 64 units ahead' },
+  { name: 'careful', ahead: 1, lockBatch: 1, way: 'locks checked before serving, 1 unit ahead' },
+  { name: 'pipelined', ahead: 64, lockBatch: 1, way: 'locks checked before serving, up to 64 units ahead' },
+  { name: 'quick', ahead: 64, lockBatch: 64, way: 'locks checked by 64, up to 64 units ahead' },
 ] as const
 const expiresInMs = 86_400_000
 const payments = limits.channelPayments
@@ -28,7 +29,7 @@ async function restartWith(till: Actor, lockBatch: number): Promise<number> {
   return (await restartActor(till)).run.pid
 }
 
-/** Returns payments per second and the CPU time of both sides, measuring each way to pay for half of the time. */
+/** Returns payments per second and the CPU time of both sides, measuring each way to pay for a third of the time. */
 export function benchChannel(seconds: number, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
   return inScratch('bench', async folder => {
     const vendors = tills.map(({ name }) => name)
@@ -37,13 +38,13 @@ export function benchChannel(seconds: number, progress: Progress, signal: AbortS
     try {
       const home = await openUser(openMarket(network.files), 'client', BigInt(tills.length * payments))
       const rows: BenchRow[] = []
-      for (const { name, ahead, way } of tills) {
-        const pid = await restartWith(actorNamed(network.files, name), ahead)
+      for (const { name, ahead, lockBatch, way } of tills) {
+        const pid = await restartWith(actorNamed(network.files, name), lockBatch)
         const channels = await WalletChannels.open(home, ending.signal)
         const { channel } = await channels.open({ vendor: name, payments, suite: 'schnorr', expiresInMs })
-        progress(`paying for ${seconds / 2} s: ${way}`)
+        progress(`paying for ${rounded(seconds / tills.length)} s: ${way}`)
         const [tillBefore, clientBefore] = [cpuSeconds(pid) ?? 0, process.cpuUsage()]
-        const options = { count: undefined, rate: undefined, seconds: seconds / 2, ahead, out: undefined }
+        const options = { count: undefined, rate: undefined, seconds: seconds / tills.length, ahead, out: undefined }
         const paid = await payIn(channels, channel, options, signal, () => {})
         const { user, system } = process.cpuUsage(clientBefore)
         const vendorMs = (((cpuSeconds(pid) ?? 0) - tillBefore) * 1_000) / paid.served
