@@ -7,6 +7,7 @@ test.for([
   [34, 'a validator gets an old store that lacks none of its votes'],
   [54, 'a validator with an empty store catches up over links of 20 kB/s'],
   [135, 'a till with a wrong clock refuses honest payments'],
+  [172, 'a bank with channels is revoked, and cannot start again'],
   [347, 'validators hold a record with different signatures'],
   [655, 'a consumed token is spent again after its expiry'],
 ] as const)('seed %i: %s', async ([seed]) => {

@@ -2,8 +2,8 @@
 import * as fs from 'node:fs'
 import { openBankHome } from '../../../cli/bank/home.ts'
 import { deadline } from '../../../node/deadline.ts'
-import { MupibError } from '../../../proto/errors.ts'
 import { answerDigest } from '../../load/probes.ts'
+import { unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { pause } from '../../shared/waiting.ts'
 import type { EngineOptions } from '../engine.ts'
@@ -42,7 +42,7 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
   if (channels) {
     progress('channels come to their ends')
     if (!(await channels.drain())) leave('some channels stay open')
-    await channels.read()
+    await channels.read().catch(error => leave(`the channels are not counted: ${unlessBug(error).message}`))
   }
   const isFlushed = isDeciding && (await flushAll(context.network))
   if (!(await allCaughtUp(run))) progress('some validators do not catch up')
@@ -58,8 +58,7 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
   try {
     seenBooks.set(run, await agreedBooks(run, signal))
   } catch (error) {
-    if (!(error instanceof MupibError) || error.code === 'bug') throw error
-    leave(`the books are not counted: ${error.message}`)
+    leave(`the books are not counted: ${unlessBug(error).message}`)
   }
 }
 

@@ -73,10 +73,12 @@ export class ChannelBook {
     const { channels } = await asTill<{ channels: TillChannel[] }>('GET', '/channels')
     for (const { channel, here } of channels)
       this.#services.set(channel, { ...(this.#services.get(channel) ?? nothing), delivered: here.served })
-    for (const [channel, service] of this.#services) this.#see({ type: 'service', channel, ...service })
     await this.#statuses(market)
     await this.#books(market, till, clients)
+    // last, because without the books every unit would look unpaid
+    for (const [channel, service] of this.#services) this.#see({ type: 'service', channel, ...service })
   }
+
   async #statuses({ bank }: Market): Promise<void> {
     for (const channel of this.#clients.keys()) {
       try {
