@@ -7,11 +7,13 @@ import { interruptible } from '../../cli/shared/interrupt.ts'
 import { type Output, outputOf, toJson } from '../../cli/shared/output.ts'
 import { wholeNumber, withExamples } from '../../cli/shared/program.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
 import { allReport } from './all.ts'
 import { inFolder } from './folder.ts'
 import { type Experiment, findExperiment, shippedExperiments } from './library.ts'
 import type { Measures, RunResult } from './measures.ts'
 import { type Problem, problemText } from './parse.ts'
+import type { PartResult, Wanted } from './real/endurance.ts'
 import { compared, readRecorded } from './replay.ts'
 import type { ExperimentReport } from './report.ts'
 import { pathText } from './schema.ts'
@@ -213,6 +215,41 @@ function addReplay(group: Command): void {
   )
 }
 
+const partText = ({ part, seed, seconds, payments, problems }: PartResult): string =>
+  `${part}, seed ${seed}: ${payments} deliveries in ${seconds} s; ${problems.join('; ') || 'nothing lost'}`
+
+function addEndurance(group: Command): void {
+  const count = wholeNumber(0, 999_999)
+  withExamples(
+    group
+      .command('endurance')
+      .description('hundreds of random faults with real processes, and a count of what is lost')
+      .option('--kills <n>', 'kill -9 of a validator, bank, auditor or till', count, 0)
+      .option('--wallet-kills <n>', 'kill -9 of a wallet, or of a service that it uses', count, 0)
+      .option('--power-losses <n>', 'of all stores at once; needs root', count, 0)
+      .option('--flips <n>', "bits flipped in validators' stores", count, 0)
+      .option('--network-minutes <n>', 'of mixed network faults', count, 0)
+      .option('--validators <n>', 'validators of the network', wholeNumber(1, limits.validators), 4)
+      .option('--users <n>', 'users who buy meanwhile', wholeNumber(1, 999), 4)
+      .option('--seed <n>', 'everything drawn at random follows from it', count, 1)
+      .option('--out <dir>', 'for logs and result.json', 'experiments-out/endurance')
+      .action(async (wanted: Wanted, command: Command) => {
+        const output = outputOf(command)
+        if (wanted.kills + wanted.walletKills + wanted.powerLosses + wanted.flips + wanted.networkMinutes === 0)
+          throw new MupibError('usage', 'say which faults, and how many', { hint: 'such as --kills 50' })
+        const { endure } = await import('./real/endurance.ts')
+        await interruptible(async signal => {
+          for await (const result of endure(wanted, line => output.progress(line), signal)) {
+            output.item(result, partText)
+            endWith(result.problems.length === 0 ? 'pass' : 'fail')
+          }
+        })
+      }),
+    'mupib experiment endurance --wallet-kills 200',
+    'mupib experiment endurance --kills 500 --power-losses 50 --flips 200 --network-minutes 60',
+  )
+}
+
 /** Adds `experiment` with its subcommands. */
 export function addExperimentCommands(program: Command): void {
   const group = program
@@ -239,4 +276,5 @@ export function addExperimentCommands(program: Command): void {
   )
   addRun(group)
   addReplay(group)
+  addEndurance(group)
 }

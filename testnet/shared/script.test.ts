@@ -10,10 +10,10 @@ function run(program: string, ...args: readonly string[]) {
 }
 
 test('help is an answer, wrong use is told with the usage, and another failure without it', { timeout: 60_000 }, () => {
-  const usage = expect.stringContaining('--kills N') as string
-  expect(run('../load/crash/run.ts', '--help')).toEqual({ status: 0, stdout: usage, stderr: '' })
-  for (const wrong of [['--kills', 'many'], ['--nothing']])
-    expect(run('../load/crash/run.ts', ...wrong)).toEqual({ status: 2, stdout: '', stderr: usage })
+  const usage = expect.stringContaining('--jobs N') as string
+  expect(run('../search/run.ts', '--help')).toEqual({ status: 0, stdout: usage, stderr: '' })
+  for (const wrong of [['system', '--jobs', 'many'], ['--nothing']])
+    expect(run('../search/run.ts', ...wrong)).toEqual({ status: 2, stdout: '', stderr: usage })
   expect(run('../search/run.ts', 'consensus', '--scenario', '/nowhere.json')).toEqual({
     status: 2,
     stdout: '',

@@ -1,16 +1,14 @@
-// The long proof on real processes: kill -9 over all parties, power losses of all stores at once, flipped bits over all file types, hours of network
-// faults; after each part every checker looks at what was seen. `npm run endurance -- --help`. Exit codes: 0 nothing lost, 1 something, 2 wrong use.
+// Long runs with real processes: kills of services and wallets, power losses of all stores at once, flipped bits in all
+// types of files, hours of network faults. Each part has a network of its own, and is checked when it ends.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { parseArgs } from 'node:util'
-import { exitCodes } from '../../../cli/shared/errors.ts'
 import { writeAtomic } from '../../../cli/shared/files.ts'
-import { interruptible } from '../../../cli/shared/interrupt.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { limits } from '../../../proto/limits.ts'
+import { crashPayments } from '../../load/crash/crash-payments.ts'
+import { type Progress, upNetwork } from '../../network/network.ts'
 import { SeededRandom } from '../../shared/random.ts'
-import { runToExit, wholeNumber } from '../../shared/script.ts'
+import { inScratch } from '../../shared/scratch.ts'
 import { pause } from '../../shared/waiting.ts'
 import { check } from '../checkers/index.ts'
 import type { EngineOptions, EngineRun } from '../engine.ts'
@@ -22,17 +20,10 @@ import { nothingDamaged } from './faults/stores.ts'
 import { randomNetworkFaults } from './random-faults.ts'
 import type { FileType } from './store-files.ts'
 
-const usage = `npm run endurance -- [options]; a part with 0 is left out
-  --kills N            kill -9 of random processes under load (default 500)
-  --power-losses N     of all stores at once (default 50; needs root)
-  --flips N            bits flipped, over all file types (default 200)
-  --network-minutes M  of mixed network faults (default 60)
-  --validators N       default 4
-  --seed S             draws all of it (default 1)
-  --out DIR            for histories and result.json (default ./endurance)`
-
-interface Wanted {
+export interface Wanted {
   readonly kills: number
+  readonly walletKills: number
+  readonly users: number
   readonly powerLosses: number
   readonly flips: number
   readonly networkMinutes: number
@@ -41,16 +32,20 @@ interface Wanted {
   readonly out: string
 }
 
+interface Checked {
+  /** Records with a certified answer, where they were counted. */
+  readonly acknowledged?: number
+  readonly payments: number
+  readonly problems: readonly string[]
+}
+
 /** One network's life, and what the checkers found in it. */
-interface PartResult {
+export interface PartResult extends Checked {
   readonly part: string
   readonly seed: number
   readonly seconds: number
   /** What was done, by name, and how often. */
   readonly counts: Readonly<Record<string, number>>
-  readonly acknowledged: number
-  readonly payments: number
-  readonly problems: readonly string[]
 }
 
 /** So many kills, power losses or flips are one network's life: a history is held in memory and checked at the end of it. */
@@ -63,38 +58,12 @@ const pauseMsMax = 500
 const verdictLimitMs = 60_000
 const fileTypes: readonly FileType[] = ['log', 'table', 'manifest', 'current']
 
-function read(): Wanted {
-  const text = (fallback: string) => ({ type: 'string', default: fallback }) as const
-  const { values } = parseArgs({
-    options: {
-      kills: text('500'),
-      'power-losses': text('50'),
-      flips: text('200'),
-      'network-minutes': text('60'),
-      validators: text('4'),
-      seed: text('1'),
-      out: text('endurance'),
-    },
-  })
-  const number = (name: keyof typeof values, least = 0, most = 999_999): number =>
-    wholeNumber(name, values[name], least, most)
-  return {
-    kills: number('kills'),
-    powerLosses: number('power-losses'),
-    flips: number('flips'),
-    networkMinutes: number('network-minutes'),
-    validators: number('validators', 1, limits.validators),
-    seed: number('seed'),
-    out: path.resolve(values.out),
-  }
-}
-
-const manifestOf = (name: string, { validators }: Wanted, more: object): Manifest =>
+const manifestOf = (name: string, { validators, users }: Wanted, more: object): Manifest =>
   manifestSchema.parse({
     name,
     title: name,
     network: { validators },
-    load: { users: 4, vendors: 2, rate: 8, cheats: { doubleSpend: 0.05, altered: 0.02, twoVendors: 0.05 } },
+    load: { users, vendors: 2, rate: 8, cheats: { doubleSpend: 0.05, altered: 0.02, twoVendors: 0.05 } },
     // as long as the slowest machine takes for the cycles: by this the users' purses are filled
     phases: { warmUp: '1s', faults: '20m', settle: '1s' },
     ...more,
@@ -153,8 +122,24 @@ const flipping =
 
 interface Part {
   readonly name: string
-  run(options: EngineOptions, counts: Record<string, number>): Promise<EngineRun>
+  run(options: EngineOptions, counts: Record<string, number>): Promise<Checked>
 }
+
+/** Wallets can be killed only as processes of their own, so this part has its own load and its own count. */
+const killingWallets = ({ validators, users, walletKills: kills }: Wanted): Part => ({
+  name: 'wallet-kills',
+  run: ({ seed, progress, signal }, counts) =>
+    inScratch('crash', async folder => {
+      const network = await upNetwork(path.join(folder, 'net'), { validators, vendors: 2 }, progress, signal)
+      try {
+        const result = await crashPayments(network.files, { seed, kills, users }, progress, signal)
+        Object.assign(counts, result.kills)
+        return { payments: result.purchases, problems: result.faults }
+      } finally {
+        await network.stop()
+      }
+    }),
+})
 
 /** Splits a number into pieces of a size. */
 const piecesOf = (total: number, size: number): number[] =>
@@ -170,7 +155,7 @@ function partsOf(wanted: Wanted): Part[] {
   ): Part[] =>
     piecesOf(total, size).map(cycles => ({
       name,
-      run: (options, counts) => runReal(manifestOf(name, wanted, more), options, phase(cycles, counts)),
+      run: checking((options, counts) => runReal(manifestOf(name, wanted, more), options, phase(cycles, counts))),
     }))
   const onDisks = { faults: [{ powerLoss: { nodes: 'all' } }] }
   return [
@@ -180,14 +165,15 @@ function partsOf(wanted: Wanted): Part[] {
     ...piecesOf(wanted.networkMinutes, networkMinutesOfOne).map(
       (minutes): Part => ({
         name: 'network',
-        run: (options, counts) => {
+        run: checking((options, counts) => {
           const faults = randomNetworkFaults(wanted.validators, minutes * 60_000, new SeededRandom(options.seed))
           for (const fault of faults) counts[fault.action] = (counts[fault.action] ?? 0) + 1
           const phases = { warmUp: '1s', faults: `${minutes}m`, settle: '1s' }
           return realEngine({ ...manifestOf('network', wanted, { phases }), faults }, options)
-        },
+        }),
       }),
     ),
+    ...(wanted.walletKills > 0 ? [killingWallets(wanted)] : []),
   ]
 }
 
@@ -199,49 +185,40 @@ const problemsIn = (findings: readonly Finding[], run: EngineRun): string[] => [
   ...(run.lost.length > 0 ? [`lost: ${run.lost.join(', ')}`] : []),
 ]
 
-async function runPart(part: Part, place: number, wanted: Wanted, signal: AbortSignal): Promise<PartResult> {
-  const seed = wanted.seed + place
-  const folder = path.join(wanted.out, `${place}-${part.name}`)
-  fs.mkdirSync(folder, { recursive: true })
-  const counts: Record<string, number> = {}
-  const progress = (line: string): void => void process.stderr.write(`${part.name} ${seed}: ${line}\n`)
-  const start = performance.now()
-  try {
-    const run = await part.run({ seed, folder, progress, signal }, counts)
+/** Has every checker look at what a run saw. */
+function checking(experiment: (...given: Parameters<Part['run']>) => Promise<EngineRun>): Part['run'] {
+  return async (options, counts) => {
+    const run = await experiment(options, counts)
     const { history } = run
     const problems = problemsIn(check(run), run)
     // whoever looks for what went wrong has everything that was seen
-    if (problems.length > 0) writeAtomic(path.join(folder, 'run.json'), JSON.stringify(run))
+    if (problems.length > 0) writeAtomic(path.join(options.folder, 'run.json'), JSON.stringify(run))
     for (const event of history)
       if (event.type === 'damage') counts[`found ${event.found}`] = (counts[`found ${event.found}`] ?? 0) + 1
-    const seconds = Math.round((performance.now() - start) / 1000)
     const acknowledged = history.filter(({ type }) => type === 'acknowledged').length
     const payments = history.filter(event => event.type === 'payment' && event.outcome === 'delivered').length
-    return { part: part.name, seed, seconds, counts, acknowledged, payments, problems }
-  } catch (error) {
-    if (signal.aborted) throw error
-    const seconds = Math.round((performance.now() - start) / 1000)
-    const problems = [`broken off: ${(error as Error).message}`]
-    return { part: part.name, seed, seconds, counts, acknowledged: 0, payments: 0, problems }
+    return { acknowledged, payments, problems }
   }
 }
 
-async function run(wanted: Wanted): Promise<number> {
-  return interruptible(async signal => {
-    const results: PartResult[] = []
-    for (const [place, part] of partsOf(wanted).entries()) {
-      const result = await runPart(part, place, wanted, signal)
-      results.push(result)
-      const first = results.find(({ problems }) => problems.length > 0)
-      writeAtomic(
-        path.join(wanted.out, 'result.json'),
-        `${JSON.stringify({ ...wanted, first, results }, undefined, 2)}\n`,
-      )
-      process.stdout.write(`${JSON.stringify(result)}\n`)
-      if (first) return exitCodes.refused
-    }
-    return exitCodes.done
-  })
+/** Runs part after part, up to the first with a problem, and keeps the results so far in `out`. */
+export async function* endure(wanted: Wanted, progress: Progress, signal: AbortSignal): AsyncGenerator<PartResult> {
+  const results: PartResult[] = []
+  for (const [place, { name, run }] of partsOf(wanted).entries()) {
+    const seed = wanted.seed + place
+    const folder = path.resolve(wanted.out, `${place}-${name}`)
+    fs.mkdirSync(folder, { recursive: true })
+    const options = { seed, folder, signal, progress: (line: string) => progress(`${name} ${seed}: ${line}`) }
+    const counts: Record<string, number> = {}
+    const start = performance.now()
+    const checked = await run(options, counts).catch((error: Error): Checked => {
+      if (signal.aborted) throw error
+      return { payments: 0, problems: [`broken off: ${error.message}`] }
+    })
+    const result = { part: name, seed, seconds: Math.round((performance.now() - start) / 1000), counts, ...checked }
+    results.push(result)
+    writeAtomic(path.join(wanted.out, 'result.json'), `${JSON.stringify({ ...wanted, results }, undefined, 2)}\n`)
+    yield result
+    if (result.problems.length > 0) return
+  }
 }
-
-await runToExit(usage, () => run(read()))
