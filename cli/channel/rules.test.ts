@@ -1,6 +1,6 @@
 // Rules CC1 to CC8 and CV1 to CV8, without wire, clock or store.
 import fc from 'fast-check'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { signClose, verifyClaim } from '../../proto/channel/claims.ts'
 import { decodeMisconduct, encodeMisconduct, verifyMisconduct } from '../../proto/channel/misconduct.ts'
 import { encodePayment, linkOf, lockedMessage, type Payment, signPayment } from '../../proto/channel/payment.ts'
@@ -365,6 +365,16 @@ describe('a vendor', () => {
     expect(refusals(take(short.pair, forged(short.pair.channel, short.made[1]!, { lock: new Uint8Array(3) })))).toEqual(
       ['bad_lock'],
     )
+  })
+
+  it('checks locks that arrive together at once, and still before it serves (CV5, CV6)', () => {
+    const { pair, made } = payments(16)
+    const together = vi.spyOn(pair.channel.vendor.verifier, 'verifyLocks')
+    take(pair, ...made.slice(1, 9))
+    expect([pair.vendor.checked, pair.vendor.served, together.mock.calls.length]).toEqual([8, 8, 1])
+    const bad = forged(pair.channel, made[16]!, { lock: made[2]!.lock })
+    expect(refusals(take(pair, ...made.slice(9, 16), bad))).toEqual(['bad_lock'])
+    expect([pair.vendor.checked, pair.vendor.served]).toEqual([15, 8])
   })
 
   it('exposes at most the receipts of a batch, and no money, where locks wait (CV5)', () => {

@@ -279,19 +279,19 @@ function waitingPayments(context: VendorContext, state: VendorState): Payment[] 
   return waiting
 }
 
-/** Fewer locks are checked faster one by one. */
-const togetherFrom = 4
+/** With fewer locks there is little to gain, and finding a bad BLS lock by bisection would take twice as long. */
+const togetherFrom = 8
 
 /** Returns the first payment with a bad lock, among waiting and newly accepted ones. */
 function firstBad(context: VendorContext, state: VendorState, taken: readonly Payment[]): number | undefined {
-  const { verifier, terms } = context
+  const { verifier, lockBatch, terms } = context
   const payments = [...waitingPayments(context, state), ...taken]
   const first = context.paymentAt(state.checked)!
   const malformed = payments.findIndex(payment => !hasLockForm(terms, payment))
   const formed = malformed < 0 ? payments : payments.slice(0, malformed)
   const links = formed.map(linkOf)
   const bad =
-    links.length >= togetherFrom
+    lockBatch > 1 || links.length >= togetherFrom
       ? firstBadLock(verifier, linkOf(first), links)
       : links.findIndex((link, at) => !verifier.verifyLock(links[at - 1] ?? linkOf(first), link, link.lock))
   if (bad !== undefined && bad >= 0) return payments[bad]!.index
