@@ -29,6 +29,8 @@ export interface Certificate {
   readonly facts: CertificateFacts
   readonly role: Role
   readonly name: string
+  /** The subject of the certificate that it claims to be issued by. */
+  readonly issuer: string
   /** The person's earlier public keys, as hex. Trust belongs to the person, not to the key. */
   readonly replacedKeys: readonly string[]
   /** Positive, as hex. */
@@ -111,11 +113,10 @@ export function parseCertificate(derOrPem: Uint8Array | string): Certificate {
  */
 export function checkIssuer(certificate: Certificate, roots: readonly Certificate[], atMs?: number): Certificate {
   const { tbs, signature } = splitCertificate(certificate.der)
-  const issuer = new x509.X509Certificate(new Uint8Array(certificate.der)).issuer
   const root = roots.find(
     candidate =>
       candidate.role === 'authority' &&
-      issuer === subjectOf(candidate.name, 'authority') &&
+      certificate.issuer === subjectOf(candidate.name, 'authority') &&
       (certificate.role !== 'authority' || bytesEqual(certificate.der, candidate.der)) &&
       verifyUntagged(tbs, candidate.facts.publicKey, signature),
   )
@@ -269,7 +270,7 @@ function parse(der: Uint8Array): Certificate {
     notAfter: parsed.notAfter.getTime(),
   }
   if (!(facts.notBefore >= 0 && facts.notBefore <= facts.notAfter)) refuse('it ends before it begins')
-  return { facts, role, name, replacedKeys, serialNumber, der }
+  return { facts, role, name, issuer: parsed.issuer, replacedKeys, serialNumber, der }
 }
 
 function roleOf(parsed: x509.X509Certificate): Role {
