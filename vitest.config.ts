@@ -12,6 +12,8 @@ export default defineConfig({
     setupFiles: ['node/testing/leftovers.ts'],
     // A simulated build is one large file, and finished.
     server: { deps: { external: [/\/\.build\//] } },
+    // Each of hundreds of processes would read these certificates as it starts, and no test uses TLS.
+    env: { NODE_EXTRA_CA_CERTS: '' },
     testTimeout: 60_000,
     hookTimeout: 60_000,
     projects: [
