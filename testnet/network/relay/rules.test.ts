@@ -6,7 +6,7 @@ const validators = ['v1', 'v2', 'v3']
 
 test('broken links are told by what is broken, each pair once', () => {
   const cut = partitionRules(validators, [['v1', 'v2']]).filter(({ rules }) => rules.cut)
-  expect(linksText(validators, cut)).toEqual(['v1 – v3, v2 – v3: cut'])
+  expect(linksText(validators, cut)).toEqual(['v1 v2 – v3: cut'])
   const slow = ruleAll(directionsOf(validators), { delayMs: 100, jitterMs: 20 })
   expect(linksText(validators, slow)).toEqual(['all links: 100 ms longer, ± 20 ms'])
   const lossy = [{ from: 'v1', to: 'v2', rules: { lossRate: 0.1, bytesPerSecond: 5_000 } }]

@@ -98,8 +98,22 @@ export function linksText(validators: readonly string[], broken: readonly LinkRu
   }
   return [...byText].map(([text, links]) => {
     if (links.length === directionsOf(validators).length) return `all links: ${text}`
-    const isBoth = ({ from, to }: Direction): boolean => links.some(other => other.from === to && other.to === from)
-    const named = links.filter(link => !isBoth(link) || link.from < link.to)
-    return `${named.map(link => `${link.from} ${isBoth(link) ? '–' : '→'} ${link.to}`).join(', ')}: ${text}`
+    return `${directionsText(links)}: ${text}`
   })
+}
+
+/** Names validators with the same peers together, so that a partition reads as its two sides. */
+function directionsText(links: readonly Direction[]): string {
+  const peersOf = new Map<string, string[]>()
+  for (const { from, to } of links) peersOf.set(from, [...(peersOf.get(from) ?? []), to])
+  const sourcesOf = new Map<string, string[]>()
+  const list = (names: readonly string[]): string =>
+    names.toSorted((a, b) => a.length - b.length || (a < b ? -1 : 1)).join(' ')
+  for (const [from, peers] of peersOf) sourcesOf.set(list(peers), [...(sourcesOf.get(list(peers)) ?? []), from])
+  const parts = [...sourcesOf].flatMap(([to, sources]) => {
+    const from = list(sources)
+    if (list(sourcesOf.get(from) ?? []) !== to) return [`${from} → ${to}`]
+    return from < to ? [`${from} – ${to}`] : []
+  })
+  return parts.join(', ')
 }
