@@ -61,7 +61,7 @@ const rowGap = 14
 /** Room for half of the first and the last name. */
 const namedInset = 32
 const headHeight = 72
-const sideMargins = 88
+const sideMargins = 100
 /** What was broken is named above the plot, in rows of this height. */
 const markRowHeight = 15
 const markColour = '#a33c00'
@@ -128,7 +128,7 @@ function drawPanel(
     marginTop,
     marginRight: 24,
     marginBottom: 48,
-    marginLeft: 64,
+    marginLeft: 76,
     color: { domain: [...colours.keys()], range: [...colours.values()] },
     x: {
       label: xLabel,
