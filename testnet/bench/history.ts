@@ -7,6 +7,7 @@ import { onBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
+import { warmUpSeconds } from './throughput.ts'
 
 const published = [100_000, 1_000_000, 10_000_000]
 const tokensPerSecondMax = 30_000
@@ -26,7 +27,7 @@ export async function benchHistory(
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
   return onBenchNetwork(validators, progress, signal, async bench => {
-    const blocks = await prepareBlocks(bench, seconds * published.length, tokensPerSecondMax, progress)
+    const blocks = await prepareBlocks(bench, warmUpSeconds + seconds * published.length, tokensPerSecondMax, progress)
     const rest = blocks.values()
     let known = blocks.length * tokensPerBlock
     const rows: BenchRow[] = []
@@ -35,6 +36,7 @@ export async function benchHistory(
       await bench.publish(unspent(total - known))
       known = Math.max(known, total)
       const load = new BlockLoad(bench.auditor, rest, { inFlight: blocksInFlight })
+      if (rows.length === 0) await load.pass(warmUpSeconds, signal)
       const rate = await load.rate(seconds, signal)
       await load.stop()
       const processes = bench.network.files.validators.map(({ name }) => bench.network.processes.get(name)!)
