@@ -13,6 +13,7 @@ const benches: Readonly<Record<string, Bench>> = {
   latency: async (...run) => (await import('./latency.ts')).benchLatency(...run),
   idle: async (...run) => (await import('./latency.ts')).benchIdle(...run),
   scaling: async ({ seconds }, ...run) => (await import('./scaling.ts')).benchScaling(seconds, ...run),
+  engines: async ({ seconds }, ...run) => (await import('./engines.ts')).benchEngines(seconds, ...run),
   sync: async (...run) => (await import('./sync.ts')).benchSync(...run),
   sizes: async (...run) => (await import('./sizes.ts')).benchSizes(...run),
   history: async (...run) => (await import('./history.ts')).benchHistory(...run),
@@ -25,8 +26,8 @@ const benches: Readonly<Record<string, Bench>> = {
 
 export const benchNames: readonly string[] = Object.keys(benches)
 
-/** Run only by name: one takes gigabytes of disk, the other a program that few have. */
-export const onRequest: readonly string[] = ['history', 'cometbft']
+/** Run only by name: they take gigabytes of disk, a program that few have, or a picture of their own. */
+export const onRequest: readonly string[] = ['history', 'cometbft', 'engines']
 
 /** Runs one benchmark, or most of them one after the other. Throws `usage` if none has the name. */
 export async function runBenches(
