@@ -1,11 +1,12 @@
 // The commands `bench` and `channel bench`. What they measure is loaded when it is measured: `channel pay` starts without it.
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { writeAtomic } from '../../cli/shared/files.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
 import { outputOf, toJson } from '../../cli/shared/output.ts'
 import { wholeNumber } from '../../cli/shared/program.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { environment, environmentText } from '../shared/environment.ts'
 import { type BenchRow, benchCsv, benchTable } from './row.ts'
 import { benchNames, onRequest, runBenches } from './run.ts'
@@ -15,8 +16,13 @@ export function addBenchCommand(program: Command): void {
   withBench(
     program,
     'bench [name]',
-    `the benchmarks: ${benchNames.join(', ')} (default: all but ${onRequest.join(' and ')})`,
-  ).addHelpText('after', '\nExamples:\n  mupib bench\n  mupib bench throughput --seconds 10 --out ./results')
+    `the benchmarks: ${benchNames.join(', ')} (default: all but ${onRequest.join(', ')})`,
+  )
+    .addOption(new Option('--peer <name>', 'measure throughput in turns with another ledger').choices(['cometbft']))
+    .addHelpText(
+      'after',
+      '\nExamples:\n  mupib bench\n  mupib bench throughput --seconds 10 --out ./results\n  mupib bench --peer cometbft --seconds 5',
+    )
 }
 
 /** Adds `channel bench`. */
@@ -33,14 +39,16 @@ function withBench(program: Command, usage: string, description: string, given?:
   bench.option('--seconds <n>', 'how long each one measures', wholeNumber(1, 3_600), 30)
   if (given === undefined) bench.option('--validators <n>', 'validators of the network', wholeNumber(1, 128), 4)
   return bench
-    .option('--out <dir>', 'also write bench.json and bench.csv there, and bench.svg of scaling or cometbft')
+    .option('--out <dir>', 'also write bench.json and bench.csv there, and bench.svg of scaling, engines or cometbft')
     .action(async (...args: unknown[]) => {
       const command = args.at(-1) as Command
-      const options = args.at(-2) as { seconds: number; validators?: number; out?: string }
+      const options = args.at(-2) as { seconds: number; validators?: number; out?: string; peer?: string }
       const name = given ?? (args.length > 2 ? (args[0] as string | undefined) : undefined)
+      if (options.peer && name !== undefined && name !== 'throughput')
+        throw new MupibError('usage', `${name} cannot be measured with a peer`, { hint: 'only throughput can' })
       const output = outputOf(command)
       const rows: BenchRow[] = await interruptible(signal =>
-        runBenches(name, { validators: 1, ...options }, line => output.progress(line), signal),
+        runBenches(options.peer ?? name, { validators: 1, ...options }, line => output.progress(line), signal),
       )
       const report = { environment: environment(), rows }
       if (options.out !== undefined) {

@@ -5,7 +5,7 @@ import { measureCometbft } from './cometbft.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { fullLoad, measureThroughput, perMillion, type Throughput } from './throughput.ts'
 
-const rounds = 3
+const rounds = 5
 const inFlight = [256, 64, 1]
 
 interface Figures {
