@@ -91,6 +91,13 @@ function lossesOf({ agreed, arrived, delivered, escrow }: ChannelSeen): Loss[] {
 export const channelsFair: Checker = run => {
   const inquiry = new Inquiry('F1', 'an honest party of a channel loses at most one unit')
   const channels = channelsOf(run)
+  const isBankRevoked = [...eventsOf(run, 'fault')].some(
+    ({ action, nodes }) => action === 'revoke' && nodes.includes('bank'),
+  )
+  if (isBankRevoked && channels.some(({ escrow }) => escrow.held > 0n)) {
+    inquiry.restsOn('a revoked bank holds the money, and the ledger cannot make it pay')
+    return inquiry.finding()
+  }
   let worst = 0n
   for (const { party, channel, bearable, loss } of channels.flatMap(lossesOf)) {
     inquiry.checked += 1
