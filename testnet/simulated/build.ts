@@ -38,6 +38,7 @@ const forOurs: Readonly<Record<string, string>> = {
   'fs/promises': 'fs-promises.ts',
   level: 'level.ts',
   'lru-cache': 'lru-cache.ts',
+  os: 'os.ts',
   path: 'path.ts',
   pino: 'pino.ts',
   'prom-client': 'prom-client.ts',

@@ -1,5 +1,5 @@
 // Experiments in a simulated world: one seed gives one history, every fault is given, and every rule holds.
-import { beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { check } from '../experiments/checkers/index.ts'
 import type { Engine, EngineRun } from '../experiments/engine.ts'
 import { actionNames, manifestSchema } from '../experiments/manifest.ts'
@@ -25,8 +25,11 @@ describe('an experiment in a simulated world', () => {
   // the programs are built for it
   beforeAll(() => run({}), 120_000)
 
-  it('comes out the same for one seed, and otherwise for another', async () => {
-    const [first, again, other] = [await run({}, 1), await run({}, 1), await run({}, 2)]
+  it('comes out the same for one seed on any machine, and otherwise for another', async () => {
+    const first = await run({}, 1)
+    vi.stubEnv('TMPDIR', '/var/folders/elsewhere')
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const [again, other] = [await run({}, 1), await run({}, 2)]
     expect(broken(first)).toEqual([])
     expect(
       first.history.filter(event => event.type === 'payment' && event.outcome === 'delivered').length,
