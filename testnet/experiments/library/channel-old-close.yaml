@@ -6,7 +6,7 @@ about: |
   reputation each time. After the second such close a client has 40, and its third channel is refused: one needs more than 50.
 load:
   rate: 4
-  channels: { count: 3, each: 3, client: closes-old }
+  channels: { count: 3, each: 3, client: closes-old, window: 1m }
 phases: { warmUp: 1s, faults: 8s, settle: 4s }
 expect:
   channels: { settled: { vendor: 6 }, contested: 6, refused: { blocked: 3 }, reputation: 40 }

@@ -35,7 +35,8 @@ const manifest = manifestSchema.parse({
     rate: 8,
     blockSize: 10,
     cheats: { doubleSpend: 0.1 },
-    channels: { count: 1, rate: 20, payments: 8, client: 'closes-old' },
+    // the window that tills ask for: these faults can stop the ledger for seconds
+    channels: { count: 1, rate: 20, payments: 8, client: 'closes-old', window: '1m' },
   },
   phases: { warmUp: '1s', faults: '4s', settle: '500ms' },
   faults: [
