@@ -106,9 +106,11 @@ function drawChannels(random: Random): object {
   const size = { count: 1, each: random.between(1, 2), rate: 20, payments: random.between(4, 16) }
   const ahead = random.pick([1, 4])
   const behaviour = random.pick(behaviours)
-  // a till can contest a close only if the window outlasts the faults
-  const window = 'client' in behaviour && behaviour.client === 'closes-old' ? '15s' : '1s'
-  return { ...size, ahead, window, lasts: '22s', ...behaviour }
+  // A till can contest a close only if the window outlasts the faults. The channel lasts longer still, or its claim
+  // before expiry would hide that it never answered.
+  const isContested = 'client' in behaviour && behaviour.client === 'closes-old'
+  const times = isContested ? { window: '15s', lasts: '40s' } : { window: '1s', lasts: '22s' }
+  return { ...size, ahead, ...times, ...behaviour }
 }
 
 /** Some process dies again and again, others have other troubles, and one may lose its store. */
