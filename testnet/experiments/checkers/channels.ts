@@ -87,19 +87,21 @@ function lossesOf({ agreed, arrived, delivered, escrow }: ChannelSeen): Loss[] {
   ]
 }
 
+/** Returns whether a fault has revoked the bank that holds the channels' money. */
+export const isBankRevoked = ({ history }: Pick<Run, 'history'>): boolean =>
+  history.some(event => event.type === 'fault' && event.action === 'revoke' && event.nodes.includes('bank'))
+
 /** What honest parties lost, by each channel, and by their balances over all of their channels. */
 export const channelsFair: Checker = run => {
   const inquiry = new Inquiry('F1', 'an honest party of a channel loses at most one unit')
   const channels = channelsOf(run)
-  const isBankRevoked = [...eventsOf(run, 'fault')].some(
-    ({ action, nodes }) => action === 'revoke' && nodes.includes('bank'),
-  )
-  if (isBankRevoked && channels.some(({ escrow }) => escrow.held > 0n)) {
-    inquiry.restsOn('a revoked bank holds the money, and the ledger cannot make it pay')
-    return inquiry.finding()
-  }
+  const isRevoked = isBankRevoked(run)
+  // the ledger cannot make a revoked bank pay, and one that does not start again shows no books
+  const isFrozen = ({ escrow }: ChannelSeen): boolean => isRevoked && escrow.held > 0n
+  if (isRevoked && [...eventsOf(run, 'service')].length === 0) return inquiry.finding()
+  const judged = channels.filter(channel => !isFrozen(channel))
   let worst = 0n
-  for (const { party, channel, bearable, loss } of channels.flatMap(lossesOf)) {
+  for (const { party, channel, bearable, loss } of judged.flatMap(lossesOf)) {
     inquiry.checked += 1
     worst = most(worst, loss)
     if (loss > bearable)
@@ -110,7 +112,7 @@ export const channelsFair: Checker = run => {
       ({ agreed: { client, till, clientIs, tillIs } }) =>
         (client === party && clientIs === 'honest') || (till === party && tillIs === 'honest'),
     )
-    if (own.length === 0) continue
+    if (own.length === 0 || own.some(isFrozen)) continue
     // a till gains what it delivered for, a client has the worth of what arrived instead of the money
     const worth = own.reduce((sum, { agreed: { client, unit }, arrived, delivered }) => {
       const units = client === party ? arrived : -delivered
@@ -124,7 +126,6 @@ export const channelsFair: Checker = run => {
         `${party} had ${deposited} at the bank, has ${balance}, and lost ${loss} in ${own.length} channels`,
       )
   }
-  if (inquiry.checked > 0)
-    inquiry.restsOn(`${counted(channels.length, 'channel')}, at most ${worst} lost in one of them`)
+  if (inquiry.checked > 0) inquiry.restsOn(`${counted(judged.length, 'channel')}, at most ${worst} lost in one of them`)
   return inquiry.finding()
 }

@@ -6,6 +6,7 @@ import { answerDigest } from '../../load/probes.ts'
 import { unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { pause } from '../../shared/waiting.ts'
+import { isBankRevoked } from '../checkers/channels.ts'
 import type { EngineOptions } from '../engine.ts'
 import type { HistoryEvent } from '../history.ts'
 import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
@@ -42,7 +43,10 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
   if (channels) {
     progress('channels come to their ends')
     if (!(await channels.drain())) leave('some channels stay open')
-    await channels.read().catch(error => leave(`the channels are not counted: ${unlessBug(error).message}`))
+    await channels.read().catch(error => {
+      if (!isBankRevoked(recorder)) throw error
+      leave(`the channels are not counted: ${unlessBug(error).message}`)
+    })
   }
   const isFlushed = isDeciding && (await flushAll(context.network))
   if (!(await allCaughtUp(run))) progress('some validators do not catch up')
