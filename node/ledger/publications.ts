@@ -64,11 +64,7 @@ export class Segment {
     return true
   }
 
-  /** Returns whether the token at `slot` was used. */
-  isUsed(slot: number): boolean {
-    return this.useOf(slot) !== undefined
-  }
-
+  /** Returns where the token at `slot` was first used; undefined if it is unspent. */
   useOf(slot: number): UsePlace | undefined {
     const uses = this.#uses
     const at = usesHeadBytes + slot * useBytes

@@ -146,7 +146,8 @@ export class Case {
     const index = payments.index(token)
     const segment = known.publication!.segmentOf(index)
     const slot = index % segmentTokens
-    if (known.isExpired || (segment.isUsed(slot) && this.#isSignedUse(segment.useOf(slot)!, at))) return false
+    const use = segment.useOf(slot)
+    if (known.isExpired || (use && this.#isSignedUse(use, at))) return false
     segment.setUse(slot, place)
     return true
   }
@@ -183,11 +184,11 @@ export class Case {
     if (known.isExpired) return reasonCodes.expired
     const segment = known.publication!.segmentOf(index)
     const slot = index % segmentTokens
-    if (!segment.isUsed(slot)) {
+    const use = segment.useOf(slot)
+    if (!use) {
       segment.setUse(slot, place)
       return reasonCodes.valid
     }
-    const use = segment.useOf(slot)!
     if (this.#isSignedUse(use, at))
       return use.decision === this.presented.decision ? reasonCodes.repeated_in_block : reasonCodes.duplicate
     segment.setUse(slot, place)

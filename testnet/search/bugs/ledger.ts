@@ -38,7 +38,7 @@ export const ledgerBugs: readonly PlantedBug[] = [
   bug(
     'duplicate-accepted',
     'a token is consumed again by another record',
-    change(verdicts, '    if (!segment.isUsed(slot)) {', '    if (!segment.isUsed(slot) || BUG) {'),
+    change(verdicts, '    if (!use) {', '    if (!use || BUG) {'),
   ),
   bug(
     'pending-payment-not-released',
