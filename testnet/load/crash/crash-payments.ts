@@ -9,6 +9,7 @@ import type { Actor, NetworkFiles } from '../../network/folders.ts'
 import type { Progress } from '../../network/network.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { runProgram } from '../../shared/run-program.ts'
+import { pause } from '../../shared/waiting.ts'
 import { forkTypeScript } from '../../shared/worker-pool.ts'
 import { type Market, openMarket, openUser } from '../market.ts'
 import type { ShopperReport } from './shopper.ts'
@@ -119,7 +120,7 @@ export async function crashPayments(
     for (let count = 1; count <= options.kills; count++) {
       signal.throwIfAborted()
       // the moment is the experiment: nobody waits on this pause
-      await new Promise(resolve => setTimeout(resolve, random.integer(0, pauseMsMax)))
+      await pause(random.integer(0, pauseMsMax))
       const victim = random.pick(victims)
       kills[victim.name] = (kills[victim.name] ?? 0) + 1
       await (victim instanceof Shopper ? victim.kill() : killActorOnce(victim))
