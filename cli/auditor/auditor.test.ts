@@ -581,7 +581,6 @@ function crashing(inner: Database, at: number, isDone: boolean): Database {
   let writes = 0
   return {
     get: key => inner.get(key),
-    getMany: keys => inner.getMany(keys),
     iterate: options => inner.iterate(options),
     compact: range => inner.compact(range),
     approximateSize: range => inner.approximateSize(range),

@@ -40,7 +40,6 @@ async function setUp(): Promise<{ net: TestNetwork; folder: string; open(recover
 /** Returns a store that remains open when the bank closes it. */
 const withoutClose = (inner: Database): Database => ({
   get: key => inner.get(key),
-  getMany: keys => inner.getMany(keys),
   iterate: options => inner.iterate(options),
   compact: range => inner.compact(range),
   approximateSize: range => inner.approximateSize(range),

@@ -88,7 +88,6 @@ describe('a bank that stops at any write', () => {
     return {
       write,
       get: key => database.get(key),
-      getMany: keys => database.getMany(keys),
       iterate: options => database.iterate(options),
       compact: () => database.compact(),
       approximateSize: () => database.approximateSize(),

@@ -68,7 +68,6 @@ const stopping: Database = {
     return database.write(ops, options)
   },
   get: key => database.get(key),
-  getMany: keys => database.getMany(keys),
   iterate: options => database.iterate(options),
   compact: () => database.compact(),
   approximateSize: () => database.approximateSize(),

@@ -74,7 +74,6 @@ export function dyingAt(database: Database, write: number, reaches: boolean): Da
   let writes = 0
   return {
     get: key => database.get(key),
-    getMany: keys => database.getMany(keys),
     iterate: options => database.iterate(options),
     compact: range => database.compact(range),
     approximateSize: range => database.approximateSize(range),

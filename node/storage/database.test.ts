@@ -78,7 +78,6 @@ describe('memory database as a disk', () => {
       const flipped = sound.snapshot()
       flipped.damage(blockKey(1), stored => stored.with(bit >> 3, stored[bit >> 3]! ^ (1 << (bit & 7))))
       expect(() => flipped.get(blockKey(1))).toThrow(CorruptionError)
-      await expect(flipped.getMany([blockKey(1)])).rejects.toThrow(CorruptionError)
       await expect(verifyValues(flipped)).rejects.toThrow(CorruptionError)
     }
     let other: Uint8Array = new Uint8Array()

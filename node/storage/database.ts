@@ -19,8 +19,6 @@ export interface IterateOptions extends KeyRange {
 export interface Database {
   /** Returns the value, or undefined. Throws CorruptionError if its checksum fails. */
   get(key: Uint8Array): Uint8Array | undefined
-  /** Does the same for many keys, outside the main thread. */
-  getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   /**
    * Yields the rows of a range in key order, as they were at the first step. Throws CorruptionError at the first
    * damaged row.

@@ -208,7 +208,7 @@ describe('a copy', () => {
       await database.close()
       await checkStore(join(folder, 'copy'), genesisHash)
       const copy = await open(join(folder, 'copy'))
-      const [first, last] = (await copy.getMany(both)).map(value => Buffer.from(value!).readUInt32BE())
+      const [first, last] = both.map(key => Buffer.from(copy.get(key)!).readUInt32BE())
       expect(first).toBe(last)
       expect(first).toBeGreaterThan(rounds)
       expect(first).toBeLessThan(round)

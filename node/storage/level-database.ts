@@ -271,14 +271,6 @@ class LevelStore implements LevelDatabase {
     return stored === undefined ? undefined : fromStored(key, stored)
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    this.#assertOpen()
-    const found = await this.#level.getMany([...keys]).catch(error => {
-      throw toStoreError(error, this.location, 'store_corrupt')
-    })
-    return found.map((stored, i) => (stored === undefined ? undefined : fromStored(keys[i]!, stored)))
-  }
-
   async *iterate({ gte, lt, reverse = false, limit = -1 }: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
     const iterator = this.#level.iterator({ gte, lt, reverse, limit, highWaterMarkBytes: storeLimits.readAheadBytes })

@@ -65,10 +65,6 @@ class MemoryStore implements MemoryDatabase {
     return stored === undefined ? undefined : fromStored(key, new Uint8Array(stored))
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    return keys.map(key => this.get(key))
-  }
-
   async *iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
     const keys = this.#keysOf(options)

@@ -35,7 +35,7 @@ export function describeDatabase(
       expect(database.get(key(1))).toEqual(bytes(7, 8))
       expect(database.get(key(2))).toEqual(bytes())
       expect(database.get(key(3))).toBeUndefined()
-      expect(await database.getMany([key(3), key(2), key(1)])).toEqual([undefined, bytes(), bytes(7, 8)])
+      expect([3, 2, 1].map(number => database.get(key(number)))).toEqual([undefined, bytes(), bytes(7, 8)])
     })
 
     test('overwriting and deleting: the last change of a batch counts', async () => {

@@ -113,10 +113,6 @@ class OpenDatabase implements LevelDatabase {
     return this.#stored.rows.get(key)
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    return keys.map(key => this.get(key))
-  }
-
   iterate(options: Parameters<Database['iterate']>[0]): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
     return this.#stored.rows.iterate(options)
