@@ -583,7 +583,7 @@ function crashing(inner: Database, at: number, isDone: boolean): Database {
     get: key => inner.get(key),
     iterate: options => inner.iterate(options),
     compact: range => inner.compact(range),
-    approximateSize: range => inner.approximateSize(range),
+    approximateSize: () => inner.approximateSize(),
     close: async () => {},
     async write(operations, options) {
       writes += 1

@@ -42,7 +42,7 @@ const withoutClose = (inner: Database): Database => ({
   get: key => inner.get(key),
   iterate: options => inner.iterate(options),
   compact: range => inner.compact(range),
-  approximateSize: range => inner.approximateSize(range),
+  approximateSize: () => inner.approximateSize(),
   write: (operations, options) => inner.write(operations, options),
   close: async () => {},
 })

@@ -76,7 +76,7 @@ export function dyingAt(database: Database, write: number, reaches: boolean): Da
     get: key => database.get(key),
     iterate: options => database.iterate(options),
     compact: range => database.compact(range),
-    approximateSize: range => database.approximateSize(range),
+    approximateSize: () => database.approximateSize(),
     close: async () => {},
     async write(ops, options) {
       writes += 1

@@ -70,6 +70,10 @@ export const statePrefixes = {
   budget: 19,
 } as const
 
+/** Returns whether a row is of the large kinds that are written once. */
+export const isLastingRow = (key: Uint8Array): boolean =>
+  key[0] === statePrefixes.decision || key[0] === statePrefixes.hashes
+
 /** A kind of row: makes its key from K and its value from V. */
 export interface Row<K extends readonly unknown[], V> {
   key(...parts: K): Uint8Array

@@ -114,7 +114,9 @@ export class Admission {
       throw new MupibError('rate_limited', 'too many records of this client wait to be decided', {
         hint: 'wait for verdicts before submitting more',
       })
-    this.#ports.write(heldRecordOperations(digest, signed.bytes, isProposedOnly))
+    // Records are given up once their budget is spent. This way, leaving unused space behind costs half a budget.
+    const isLasting = !isProposedOnly && executor.final.budgetSpent(signed.record.signer) < 0.5
+    this.#ports.write(heldRecordOperations(digest, signed.bytes, isProposedOnly, isLasting))
     if (!isProposedOnly) this.#admit(signed)
     this.#ports.push(...executor.recordArrived(signed))
     return 'held'

@@ -95,11 +95,16 @@ export class Branch {
     return budgetPause(this.view, certificate, this.#parent)
   }
 
+  /** Returns the part of a day's budget that the certificate has spent. */
+  budgetSpent(certificate: Digest): number {
+    return budgetSpent(this.view, certificate, this.#parent)
+  }
+
   /** Returns the part of a day's budget that each member has spent with its newest certificate, if any. */
   budgetsSpent(): Map<string, number> {
     const parts = listMembers(this.view).map(({ name, certificates }) => {
       const { fingerprint } = certificates.at(-1)!
-      return [name, budgetSpent(this.view, fingerprint, this.#parent)] as const
+      return [name, this.budgetSpent(fingerprint)] as const
     })
     return new Map(parts.filter(([, part]) => part > 0))
   }

@@ -105,7 +105,7 @@ export function finalBlockOperations(
 ): WriteOp[] {
   const { height } = stored.block.header
   const operations: WriteOp[] = [
-    { type: 'put', key: blockKey(height), value: encodeStored(stored) },
+    { type: 'put', key: blockKey(height), value: encodeStored(stored), isLasting: true },
     { type: 'put', key: heightByDigestKey(stored.block.digest), value: new Writer(8).u64(height).finish() },
     { type: 'put', key: historyKey(height), value: concatBytes(...completed) },
     { type: 'put', key: tipKey, value: new Writer(8).u64(height).finish() },
@@ -115,16 +115,25 @@ export function finalBlockOperations(
       type: 'put',
       key: answerKey(answer.record),
       value: encodeAnswer({ ...answer, height, place }),
+      isLasting: true,
     })
     operations.push({ type: 'delete', key: pendingRecordKey(answer.record) })
   })
   return operations
 }
 
-/** Returns operations that store a record's bytes and mark it as pending, and whether only a proposal brought it. */
-export function heldRecordOperations(digest: Digest, bytes: Uint8Array, isProposedOnly = false): WriteOp[] {
+/**
+ * Returns operations that store a record's bytes and mark it as pending, and whether only a proposal brought it.
+ * @param isLasting false if somebody could have it forgotten again and again, which would fill the disk
+ */
+export function heldRecordOperations(
+  digest: Digest,
+  bytes: Uint8Array,
+  isProposedOnly = false,
+  isLasting = !isProposedOnly,
+): WriteOp[] {
   return [
-    { type: 'put', key: recordKey(digest), value: bytes },
+    { type: 'put', key: recordKey(digest), value: bytes, isLasting },
     { type: 'put', key: pendingRecordKey(digest), value: new Writer(1).boolean(isProposedOnly).finish() },
   ]
 }

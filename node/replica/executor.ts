@@ -16,6 +16,7 @@ import type { NumberReuse } from '../ledger/admission.ts'
 import { type BlockLimits, blockLimits, type Executed, executeBlock } from '../ledger/execute.ts'
 import type { Answer } from '../ledger/leaves.ts'
 import { initialState, signerKey } from '../ledger/members.ts'
+import { isLastingRow } from '../ledger/rows.ts'
 import type { Mempool, RecordSequence } from '../mempool/mempool.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { createStateTree, emptyStateRoot, type StateTree, type StateView } from '../storage/state-tree.ts'
@@ -106,7 +107,9 @@ export class Executor {
     this.#options = options
     this.#tip = options.tip
     this.#history = options.chain.history(options.tip.block.header.height)
-    this.#tree = createStateTree(options.database, Buffer.from(options.tip.stateRoot, 'hex'))
+    this.#tree = createStateTree(options.database, Buffer.from(options.tip.stateRoot, 'hex'), {
+      isLasting: isLastingRow,
+    })
     const { limits, timing, validators } = options.genesis
     this.most = {
       ...blockLimits,

@@ -5,10 +5,17 @@ import { crc32 } from 'node:zlib'
 import { corruptValue } from './errors.ts'
 import type { KeyRange } from './keys.ts'
 
+/** Sets a row. */
+export interface Put {
+  readonly type: 'put'
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+  /** The row is expected to stay as it is. It is then cheaper to write, but its space may never be reclaimed. */
+  readonly isLasting?: boolean
+}
+
 /** One change in a batch. The caller must not change the bytes until the write is done. */
-export type WriteOp =
-  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
-  | { readonly type: 'delete'; readonly key: Uint8Array }
+export type WriteOp = Put | { readonly type: 'delete'; readonly key: Uint8Array }
 
 export interface IterateOptions extends KeyRange {
   readonly reverse?: boolean
@@ -34,7 +41,7 @@ export interface Database {
   /** Reclaims the space of overwritten and deleted rows. */
   compact(range?: KeyRange): Promise<void>
   /** Returns the approximate size on disk in bytes; the newest writes may not be counted yet. */
-  approximateSize(range?: KeyRange): Promise<number>
+  approximateSize(): Promise<number>
   /** Waits for writes in progress. Later calls throw `stopped`. */
   close(): Promise<void>
 }
@@ -56,13 +63,19 @@ export function toStored(key: Uint8Array, payload: Uint8Array, spare?: Buffer): 
 
 /** Returns the payload of a stored value. Throws CorruptionError if the checksum does not match. */
 export function fromStored(key: Uint8Array, stored: Uint8Array): Uint8Array {
+  const payload = payloadOf(key, stored)
+  if (!payload) throw corruptValue(key)
+  return payload
+}
+
+/** Returns the payload of a stored value, or undefined if the checksum does not match. */
+export function payloadOf(key: Uint8Array, stored: Uint8Array): Uint8Array | undefined {
   const length = stored.length - checksumBytes
-  if (length < 0) throw corruptValue(key)
+  if (length < 0) return undefined
   const payload = new Uint8Array(stored.buffer, stored.byteOffset, length)
   const expected =
     (stored[length]! | (stored[length + 1]! << 8) | (stored[length + 2]! << 16) | (stored[length + 3]! << 24)) >>> 0
-  if (crc32(payload, crc32(key)) !== expected) throw corruptValue(key)
-  return payload
+  return crc32(payload, crc32(key)) === expected ? payload : undefined
 }
 
 /** Reads the whole store to verify every checksum. Returns the number of rows. Throws CorruptionError. */

@@ -72,7 +72,7 @@ describe('opening', () => {
     withTempFolder(async folder => {
       await makeStore(folder, 1)
       const key = metaKey('format')
-      await tamper(folder, level => level.put(key, toStored(key, Uint8Array.of(2))))
+      await tamper(folder, level => level.put(key, toStored(key, Uint8Array.of(3))))
       await expect(open(folder)).rejects.toThrow(withCode('store_newer'))
     }))
 

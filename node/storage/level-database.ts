@@ -4,13 +4,16 @@
 import { mkdir, realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { Level } from 'level'
-import { bytesEqual, toHex } from '../../proto/bytes.ts'
+import { bytesEqual, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { batchMarker, verifyBatchRing } from './batch-ring.ts'
 import {
+  checksumBytes,
   type Database,
   fromStored,
   type IterateOptions,
+  type Put,
+  payloadOf,
   toStored,
   verifyValues,
   type WriteOp,
@@ -20,19 +23,28 @@ import { CorruptionError, storeLocked, toStoreError } from './errors.ts'
 import { type KeyRange, metaKey, prefixes } from './keys.ts'
 import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-files.ts'
 import { storeLimits } from './limits.ts'
+import { pointerBytes, ValueLog } from './value-log.ts'
 
-/** The format that this program writes, and the only one that it reads. */
-const storeFormat = 1
+/** The formats that this program knows. A store moves on to the second when it starts a value log. */
+const formats = { plain: 1, withValueLog: 2 } as const
 
 const formatKey = metaKey('format')
 const genesisKey = metaKey('genesis')
+const valueLogKey = metaKey('value-log')
+
+/** What the checksum of a pointer covers in place of the key, so that no value is ever taken for a pointer. */
+function pointerKey(key: Uint8Array): Uint8Array {
+  const changed = Buffer.from(key)
+  changed[0]! ^= 0xff
+  return changed
+}
 
 export interface OpenOptions {
   /** Hash of the genesis file, 32 bytes. A store belongs to one network. */
   readonly genesisHash: Uint8Array
   /** If false, a folder without a store is refused (`store_missing`). Default true. */
   readonly createIfMissing?: boolean
-  /** Bytes of tables to verify before the store is opened, newest files first. */
+  /** Bytes of tables, and of the value log, to verify before the store is used, newest first. */
   readonly tableBytesVerified?: number
 }
 
@@ -132,8 +144,8 @@ async function copyRows(source: Database, copy: Database): Promise<void> {
   let ops: WriteOp[] = []
   let bytes = 0
   for await (const [key, value] of source.iterate(wholeRange)) {
-    // the copy numbers its own batches
-    if (key[0] === prefixes.batchMarker) continue
+    // the copy numbers its own batches, and keeps every value in LevelDB
+    if (key[0] === prefixes.batchMarker || bytesEqual(key, valueLogKey)) continue
     ops.push({ type: 'put', key, value })
     bytes += key.length + value.length
     // small batches, because a service that copies its store has other things to do
@@ -147,24 +159,27 @@ async function copyRows(source: Database, copy: Database): Promise<void> {
 
 async function openStore(location: string, options: OpenOptions, onClose: () => void): Promise<LevelDatabase> {
   const isNew = (await storeFolderState(location)) !== 'store'
+  const bytesVerified = options.tableBytesVerified ?? storeLimits.tableBytesVerifiedAtOpen
   let opened: FilesReport | undefined
   if (!isNew) {
     await assertUnlocked(location)
-    opened = await verifyStoreFiles(location, options.tableBytesVerified ?? storeLimits.tableBytesVerifiedAtOpen).catch(
-      async error => {
-        // If files change while they are read, another process has opened the store meanwhile.
-        await assertUnlocked(location)
-        throw toStoreError(error, location, 'store_corrupt')
-      },
-    )
+    opened = await verifyStoreFiles(location, bytesVerified).catch(async error => {
+      // If files change while they are read, another process has opened the store meanwhile.
+      await assertUnlocked(location)
+      throw toStoreError(error, location, 'store_corrupt')
+    })
   }
   const level = newLevel(location)
+  const values = new ValueLog(location)
   try {
     await level.open({ createIfMissing: isNew, errorIfExists: isNew })
-    const store = new LevelStore(level, location, opened, onClose)
+    const store = new LevelStore(level, values, location, opened, onClose)
     await store.identify(options.genesisHash)
+    const logged = store.get(valueLogKey)
+    if (logged) await values.open(new Reader(logged).u64(), bytesVerified)
     return store
   } catch (error) {
+    await values.close()
     await level.close()
     throw toStoreError(error, location, 'store_corrupt')
   }
@@ -178,6 +193,7 @@ function newLevel(location: string): Bytes {
     compression: false,
     writeBufferSize: storeLimits.writeBufferBytes,
     cacheSize: storeLimits.blockCacheBytes,
+    blockSize: storeLimits.tableBlockBytes,
     maxFileSize: storeLimits.tableFileBytes,
   }) as Bytes
 }
@@ -199,6 +215,14 @@ async function assertUnlocked(location: string): Promise<void> {
   }
 }
 
+/** Returns the rows of a batch that belong in the value log; undefined if they are not worth a second sync. */
+function worthLogging(writes: readonly PendingWrite[]): Put[] | undefined {
+  const isLarge = (op: WriteOp): op is Put =>
+    op.type === 'put' && op.isLasting === true && op.value.length >= storeLimits.loggedValueBytes
+  const large = writes.flatMap(({ ops }) => ops.filter(isLarge))
+  return large.reduce((sum, { value }) => sum + value.length, 0) >= storeLimits.loggedBatchBytes ? large : undefined
+}
+
 /** LevelDB copies a value as it is put into a batch, so one buffer serves all. */
 const spare = Buffer.allocUnsafeSlow(64 * 1024)
 
@@ -206,6 +230,7 @@ class LevelStore implements LevelDatabase {
   readonly location: string
   readonly opened: FilesReport | undefined
   readonly #level: Bytes
+  readonly #values: ValueLog
   readonly #onClose: () => void
   #batchNumber = 0
   #waiting: PendingWrite[] = []
@@ -213,8 +238,9 @@ class LevelStore implements LevelDatabase {
   #failure: MupibError | undefined
   #closed: Promise<void> | undefined
 
-  constructor(level: Bytes, location: string, opened: FilesReport | undefined, onClose: () => void) {
+  constructor(level: Bytes, values: ValueLog, location: string, opened: FilesReport | undefined, onClose: () => void) {
     this.#level = level
+    this.#values = values
     this.location = location
     this.opened = opened
     this.#onClose = onClose
@@ -232,16 +258,16 @@ class LevelStore implements LevelDatabase {
         throw new CorruptionError(`store is damaged: it has no format, but holds key ${toHex(key)}`)
       }
       const ops: WriteOp[] = [
-        { type: 'put', key: formatKey, value: Uint8Array.of(storeFormat) },
+        { type: 'put', key: formatKey, value: Uint8Array.of(formats.plain) },
         { type: 'put', key: genesisKey, value: genesisHash },
       ]
       return this.write(ops, { sync: true })
     }
     // One byte in this and every later format, so that each version can read it in any other's store.
-    if (format[0] !== storeFormat || format.length !== 1) {
+    if (!Object.values<number>(formats).includes(format[0]!) || format.length !== 1) {
       throw new MupibError(
         'store_newer',
-        `store ${this.location} has format ${format[0]}, this program knows ${storeFormat}`,
+        `store ${this.location} has format ${format[0]}, this program knows up to ${formats.withValueLog}`,
         {
           hint: 'Use the version of mupib that wrote it, or a newer one.',
           format: format[0],
@@ -262,13 +288,17 @@ class LevelStore implements LevelDatabase {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertOpen()
-    let stored: Uint8Array | undefined
     try {
-      stored = this.#level.getSync(key)
+      const stored = this.#level.getSync(key)
+      return stored && this.#valueOf(key, stored)
     } catch (error) {
       throw toStoreError(error, this.location, 'store_corrupt')
     }
-    return stored === undefined ? undefined : fromStored(key, stored)
+  }
+
+  #valueOf(key: Uint8Array, stored: Uint8Array): Uint8Array {
+    const pointer = stored.length === pointerBytes + checksumBytes && payloadOf(pointerKey(key), stored)
+    return pointer ? this.#values.read(pointer) : fromStored(key, stored)
   }
 
   async *iterate({ gte, lt, reverse = false, limit = -1 }: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
@@ -279,7 +309,7 @@ class LevelStore implements LevelDatabase {
         const rows = await iterator.nextv(1000)
         if (rows.length === 0) return
         for (const [key, stored] of rows) {
-          yield [new Uint8Array(key.buffer, key.byteOffset, key.length), fromStored(key, stored)]
+          yield [new Uint8Array(key.buffer, key.byteOffset, key.length), this.#valueOf(key, stored)]
         }
       }
     } catch (error) {
@@ -303,14 +333,15 @@ class LevelStore implements LevelDatabase {
     await this.#level.compactRange(range.gte, range.lt)
   }
 
-  approximateSize(range: KeyRange = wholeRange): Promise<number> {
+  async approximateSize(): Promise<number> {
     this.#assertOpen()
-    return this.#level.approximateSize(range.gte, range.lt)
+    return (await this.#level.approximateSize(wholeRange.gte, wholeRange.lt)) + this.#values.length
   }
 
   close(): Promise<void> {
     this.#closed ??= (async () => {
       await this.#writing
+      await this.#values.close()
       await this.#level.close()
       this.#onClose()
     })()
@@ -349,15 +380,30 @@ class LevelStore implements LevelDatabase {
     return this.#waiting.splice(0, count)
   }
 
+  /** Appends lasting values to the log. Returns their pointers. */
+  async #logValues(lasting: readonly Put[]): Promise<Map<WriteOp, Uint8Array>> {
+    const values = lasting.map(({ value }) => value)
+    const pointers = await this.#values.append(values)
+    return new Map(lasting.map((op, i) => [op, pointers[i]!]))
+  }
+
   async #writeBatch(joined: readonly PendingWrite[]): Promise<void> {
     const number = this.#batchNumber + 1
+    const lasting = worthLogging(joined)
+    const pointers = lasting && (await this.#logValues(lasting))
     // A chained batch takes a fifth of the time of an array of operations (measured: 3 against 15 µs each).
     const batch = this.#level.batch()
     const add = (op: WriteOp): void => {
-      if (op.type === 'put') batch.put(op.key, toStored(op.key, op.value, spare))
+      const pointer = pointers?.get(op)
+      if (pointer) batch.put(op.key, toStored(pointerKey(op.key), pointer, spare))
+      else if (op.type === 'put') batch.put(op.key, toStored(op.key, op.value, spare))
       else batch.del(op.key)
     }
     for (const { ops } of joined) ops.forEach(add)
+    if (pointers) {
+      add({ type: 'put', key: formatKey, value: Uint8Array.of(formats.withValueLog) })
+      add({ type: 'put', key: valueLogKey, value: new Writer(8).u64(this.#values.length).finish() })
+    }
     // Last, so that every record of the log ends in a batch number and a checksum.
     add(batchMarker(number))
     await batch.write({ sync: joined.some(write => write.sync) })

@@ -16,6 +16,11 @@ export const storeLimits = {
   writeBufferBytes: 32 * MiB,
   /** LevelDB's cache of table blocks. */
   blockCacheBytes: 32 * MiB,
+  /** Size of a block in a table. LevelDB makes a system call to write each, and reads only the part that it needs. */
+  tableBlockBytes: 64 * KiB,
+  /** A lasting value goes to the value log from this size on, if its batch has this many bytes of such values. */
+  loggedValueBytes: 512,
+  loggedBatchBytes: 48 * KiB,
   /** Size of one table file. */
   tableFileBytes: 16 * MiB,
   /** Bytes read ahead by an iterator. */

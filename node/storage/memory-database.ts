@@ -92,10 +92,9 @@ class MemoryStore implements MemoryDatabase {
     this.#assertOpen()
   }
 
-  async approximateSize(range?: KeyRange): Promise<number> {
+  async approximateSize(): Promise<number> {
     this.#assertOpen()
-    if (range === undefined) return this.#bytes
-    return this.#keysOf(range).reduce((bytes, key) => bytes + key.length + this.#rows.get(key)!.length, 0)
+    return this.#bytes
   }
 
   async close(): Promise<void> {

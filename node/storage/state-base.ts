@@ -42,6 +42,8 @@ export interface StateChange {
 
 /** How much of the state to keep in memory. */
 export interface StateCacheOptions {
+  /** Names rows that never change. They are seldom read soon, so they are cached only once they are. */
+  readonly isLasting?: (key: Uint8Array) => boolean
   readonly innerPagesCached?: number
   readonly bucketPagesCached?: number
   readonly rowBytesCached?: number
@@ -51,6 +53,7 @@ const rowOverheadBytes = 200
 
 export class StateBase {
   readonly #database: Database
+  readonly #isLasting: (key: Uint8Array) => boolean
   #root: HashText
   readonly #innerPages: LRUCache<number, Page>
   readonly #buckets: LRUCache<number, Page>
@@ -62,6 +65,7 @@ export class StateBase {
   constructor(database: Database, root: Uint8Array, options: StateCacheOptions) {
     assert(root.length === hashBytes, 'a state root has 32 bytes')
     this.#database = database
+    this.#isLasting = options.isLasting ?? (() => false)
     this.#root = toLatin1(root)
     this.#innerPages = new LRUCache({ max: options.innerPagesCached ?? storeLimits.innerPagesCached })
     this.#buckets = new LRUCache({ max: options.bucketPagesCached ?? storeLimits.bucketPagesCached })
@@ -137,8 +141,10 @@ export class StateBase {
   commit({ root, rows, pages }: StateChange): { ops: WriteOp[]; written: () => void } {
     const ops: WriteOp[] = []
     for (const [text, row] of rows) {
-      ops.push({ type: 'put', key: stateRowKey(row.key), value: row.row })
-      this.#rows.set(text, row)
+      const isLasting = this.#isLasting(row.key)
+      ops.push({ type: 'put', key: stateRowKey(row.key), value: row.row, isLasting })
+      if (isLasting) this.#rows.delete(text)
+      else this.#rows.set(text, row)
       this.#unwrittenRows.set(text, row)
     }
     for (const [number, page] of pages) {

@@ -153,8 +153,8 @@ class OpenDatabase implements LevelDatabase {
 
   async compact(): Promise<void> {}
 
-  approximateSize(range?: Parameters<Database['approximateSize']>[0]): Promise<number> {
-    return this.#stored.rows.approximateSize(range)
+  approximateSize(): Promise<number> {
+    return this.#stored.rows.approximateSize()
   }
 
   async close(): Promise<void> {

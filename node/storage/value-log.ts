@@ -1,0 +1,108 @@
+// An append-only file beside LevelDB for large values that never change; LevelDB keeps only where they are (Lu et al.,
+// WiscKey, FAST 2016). Inside LevelDB, every compaction would read and write them again.
+//
+//   file      chunk*
+//   chunk     value*, their length (4), CRC-32 of all that (4); one for each batch
+//   pointer   offset (6), length (4), CRC-32 of the value (4)
+//
+// A chunk is synced before the batch that points into it, and that batch also stores the file's new length. Whatever
+// lies beyond that length was never acknowledged, and is overwritten.
+import { constants, readSync } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { corruptFile } from './errors.ts'
+
+export const valueLogName = 'VALUES'
+export const pointerBytes = 14
+const trailerBytes = 8
+
+export class ValueLog {
+  readonly #folder: string
+  /** Undefined while the log is empty: most stores never need one. */
+  #file: FileHandle | undefined
+  #length = 0
+
+  constructor(folder: string) {
+    this.#folder = folder
+  }
+
+  /** Bytes in use. */
+  get length(): number {
+    return this.#length
+  }
+
+  /**
+   * Opens a log of which `length` bytes are in use, and verifies its newest chunks until `bytesMax` are reached.
+   * Throws CorruptionError.
+   */
+  async open(length: number, bytesMax: number): Promise<void> {
+    this.#file = await open(join(this.#folder, valueLogName), 'r+').catch((error: NodeJS.ErrnoException) => {
+      throw error.code === 'ENOENT' ? corruptFile(valueLogName, 0, 'the file is missing') : error
+    })
+    this.#length = length
+    for (let end = length; end > 0 && length - end <= bytesMax; ) {
+      const trailer = this.#bytesAt(end - trailerBytes, trailerBytes)
+      const valueBytes = trailer.readUInt32BE(0)
+      end -= valueBytes + trailerBytes
+      this.#checked(end, valueBytes + 4, trailer.readUInt32BE(4))
+    }
+  }
+
+  /** Returns the value that a pointer of `append` stands for. Throws CorruptionError. */
+  read(pointer: Uint8Array): Uint8Array {
+    const fields = Buffer.from(pointer)
+    return new Uint8Array(
+      this.#checked(fields.readUIntBE(0, 6), fields.readUInt32BE(6), fields.readUInt32BE(10)).buffer,
+    )
+  }
+
+  #checked(offset: number, length: number, checksum: number): Buffer {
+    const bytes = this.#bytesAt(offset, length)
+    if (crc32(bytes) !== checksum) throw corruptFile(valueLogName, offset, `${length} bytes fail their checksum`)
+    return bytes
+  }
+
+  #bytesAt(offset: number, length: number): Buffer {
+    if (!this.#file || offset < 0) throw corruptFile(valueLogName, 0, 'a value lies outside the file')
+    const bytes = Buffer.allocUnsafeSlow(length)
+    if (readSync(this.#file.fd, bytes, 0, length, offset) < length)
+      throw corruptFile(valueLogName, offset, 'the file ends early')
+    return bytes
+  }
+
+  /** Appends values and syncs them. Returns a pointer for each. Calls must not overlap. */
+  async append(values: readonly Uint8Array[]): Promise<Uint8Array[]> {
+    const chunk = Buffer.allocUnsafe(values.reduce((sum, { length }) => sum + length, trailerBytes))
+    let at = 0
+    const pointers = values.map(value => {
+      const pointer = Buffer.allocUnsafe(pointerBytes)
+      pointer.writeUIntBE(this.#length + at, 0, 6)
+      pointer.writeUInt32BE(value.length, 6)
+      pointer.writeUInt32BE(crc32(value), 10)
+      chunk.set(value, at)
+      at += value.length
+      return pointer
+    })
+    chunk.writeUInt32BE(at, at)
+    chunk.writeUInt32BE(crc32(chunk.subarray(0, at + 4)), at + 4)
+    const file = this.#file ?? (await this.#create())
+    for (let done = 0; done < chunk.length; )
+      done += (await file.write(chunk, done, chunk.length - done, this.#length + done)).bytesWritten
+    await file.datasync()
+    this.#length += chunk.length
+    return pointers
+  }
+
+  /** The file's name must survive a power loss too. */
+  async #create(): Promise<FileHandle> {
+    this.#file = await open(join(this.#folder, valueLogName), constants.O_RDWR | constants.O_CREAT, 0o600)
+    const folder = await open(this.#folder)
+    await folder.sync().finally(() => folder.close())
+    return this.#file
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.close()
+  }
+}
