@@ -13,7 +13,7 @@ export const storeLimits = {
    */
   tableBytesVerifiedAtOpen: 2048 * MiB,
   /** LevelDB's log and memory table. A larger one means fewer rewrites of hot pages, and more to replay at a start. */
-  writeBufferBytes: 32 * MiB,
+  writeBufferBytes: 16 * MiB,
   /** LevelDB's cache of table blocks. */
   blockCacheBytes: 32 * MiB,
   /** Size of a block in a table. LevelDB makes a system call to write each, and reads only the part that it needs. */
@@ -32,5 +32,5 @@ export const storeLimits = {
   /** Verified buckets of the state tree in memory (about 0.9 kB each). */
   bucketPagesCached: 32_768,
   /** Bytes of verified state rows in memory. */
-  rowBytesCached: 32 * MiB,
+  rowBytesCached: 8 * MiB,
 } as const
