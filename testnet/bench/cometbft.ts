@@ -12,7 +12,7 @@ import { cpuSeconds } from '../network/process-table.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { pause } from '../shared/waiting.ts'
 import { tokensPerBlock } from './block-load.ts'
-import { type Throughput, type ThroughputOptions, warmUpSeconds } from './throughput.ts'
+import type { Throughput, ThroughputOptions } from './throughput.ts'
 
 /** Bytes of a token block of this size in mupib; a transaction here has as many. */
 const transactionBytes = 9_371
@@ -134,7 +134,7 @@ class PeerLoad {
 
 /** Measures CometBFT as `measureThroughput` measures this ledger. Throws `usage` if it is not on the PATH. */
 export async function measureCometbft(
-  { validators, seconds, blocksInFlight }: ThroughputOptions,
+  { validators, seconds, warmUp, blocksInFlight }: ThroughputOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<Throughput> {
@@ -162,7 +162,7 @@ export async function measureCometbft(
         await pause(50, signal).then(() => signal.throwIfAborted())
       const load = new PeerLoad(rpc, validators)
       const running = load.run(blocksInFlight, stop.signal)
-      await pause(warmUpSeconds * 1_000, signal)
+      await pause(warmUp * 1_000, signal)
       load.latenciesMs.length = 0
       const usedBy = (): number[] => nodes.map(({ pid }) => cpuSeconds(pid!) ?? 0)
       const [before, start] = [usedBy(), performance.now()]

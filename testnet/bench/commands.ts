@@ -37,18 +37,37 @@ export function addChannelBenchCommand(channel: Command): void {
 function withBench(program: Command, usage: string, description: string, given?: string): Command {
   const bench = program.command(usage).description(description)
   bench.option('--seconds <n>', 'how long each one measures', wholeNumber(1, 3_600), 30)
-  if (given === undefined) bench.option('--validators <n>', 'validators of the network', wholeNumber(1, 128), 4)
+  if (given === undefined)
+    bench
+      .option('--validators <n>', 'validators of the network', wholeNumber(1, 128), 4)
+      .option(
+        '--warm-up <n>',
+        'seconds of load before throughput, latency and purchases count',
+        wholeNumber(0, 600),
+        15,
+      )
   return bench
     .option('--out <dir>', 'also write bench.json and bench.csv there, and bench.svg of scaling, engines or cometbft')
     .action(async (...args: unknown[]) => {
       const command = args.at(-1) as Command
-      const options = args.at(-2) as { seconds: number; validators?: number; out?: string; peer?: string }
+      const options = args.at(-2) as {
+        seconds: number
+        validators?: number
+        warmUp?: number
+        out?: string
+        peer?: string
+      }
       const name = given ?? (args.length > 2 ? (args[0] as string | undefined) : undefined)
       if (options.peer && name !== undefined && name !== 'throughput')
         throw new MupibError('usage', `${name} cannot be measured with a peer`, { hint: 'only throughput can' })
       const output = outputOf(command)
       const rows: BenchRow[] = await interruptible(signal =>
-        runBenches(options.peer ?? name, { validators: 1, ...options }, line => output.progress(line), signal),
+        runBenches(
+          options.peer ?? name,
+          { validators: 1, warmUp: 0, ...options },
+          line => output.progress(line),
+          signal,
+        ),
       )
       const report = { environment: environment(), rows }
       if (options.out !== undefined) {

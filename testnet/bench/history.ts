@@ -7,11 +7,10 @@ import { onBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
-import { warmUpSeconds } from './throughput.ts'
+import { fullLoad } from './throughput.ts'
 
 const published = [100_000, 1_000_000, 10_000_000]
-const tokensPerSecondMax = 30_000
-const blocksInFlight = 256
+const { tokensPerSecondMax, blocksInFlight } = fullLoad
 const megabyte = 1_000_000
 
 /** Tokens that nobody will spend. To the ledger, a hash of nothing is like any other. */
@@ -22,12 +21,12 @@ function* unspent(tokens: number): Generator<Uint8Array> {
 
 /** Rows for each length of history: tokens finalized per second, and the largest store and memory of a validator. */
 export async function benchHistory(
-  { seconds, validators }: BenchOptions,
+  { seconds, warmUp, validators }: BenchOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
   return onBenchNetwork(validators, progress, signal, async bench => {
-    const blocks = await prepareBlocks(bench, warmUpSeconds + seconds * published.length, tokensPerSecondMax, progress)
+    const blocks = await prepareBlocks(bench, warmUp + seconds * published.length, tokensPerSecondMax, progress)
     const rest = blocks.values()
     let known = blocks.length * tokensPerBlock
     const rows: BenchRow[] = []
@@ -36,7 +35,7 @@ export async function benchHistory(
       await bench.publish(unspent(total - known))
       known = Math.max(known, total)
       const load = new BlockLoad(bench.auditor, rest, { inFlight: blocksInFlight })
-      if (rows.length === 0) await load.pass(warmUpSeconds, signal)
+      if (rows.length === 0) await load.pass(warmUp, signal)
       const rate = await load.rate(seconds, signal)
       await load.stop()
       const processes = bench.network.files.validators.map(({ name }) => bench.network.processes.get(name)!)

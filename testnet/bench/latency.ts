@@ -17,9 +17,6 @@ const users = 8
 /** Records a second of the open loop. */
 const steadyRate = 50
 
-/** The first records find cold code everywhere; they are not counted. */
-const warmUpSeconds = 2
-
 /** Rows: submit to verified proof at the client, on a network that has nothing else to do. */
 export async function benchLatency(
   options: BenchOptions,
@@ -28,13 +25,13 @@ export async function benchLatency(
 ): Promise<BenchRow[]> {
   return onBenchNetwork(options.validators, progress, signal, async bench => {
     const steady = steadyRate * options.seconds
-    const perUser = Math.ceil((recordsPerSecondMax * (warmUpSeconds + options.seconds) + steady) / users)
+    const perUser = Math.ceil((recordsPerSecondMax * (options.warmUp + options.seconds) + steady) / users)
     const blocks = takingTurns(await bench.prepare(users, perUser, tokensPerBlock, progress))
     const times: number[] = []
     progress(`submitting one record at a time for ${options.seconds} s`)
     const onDecided = (_: unknown, latencyMs: number): void => void times.push(latencyMs)
     const load = new BlockLoad(bench.auditor, blocks.slice(0, -steady).values(), { inFlight: 1, onDecided })
-    await load.pass(warmUpSeconds, signal)
+    await load.pass(options.warmUp, signal)
     times.length = 0
     await load.pass(options.seconds, signal)
     await load.stop()

@@ -51,7 +51,7 @@ function rowsOf(system: string, x: number, figures: Figures): BenchRow[] {
 
 /** Rows: medians of both, and this ledger's throughput as a multiple of the other's, with many and few blocks in flight. */
 export async function benchAgainstCometbft(
-  { seconds, validators }: BenchOptions,
+  { seconds, warmUp, validators }: BenchOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
@@ -59,7 +59,7 @@ export async function benchAgainstCometbft(
   for (const blocksInFlight of inFlight) {
     // one at a time decides few, and every token is signed beforehand
     const tokensPerSecondMax = blocksInFlight === 1 ? 15_000 : fullLoad.tokensPerSecondMax
-    const options = { seconds, validators, blocksInFlight, tokensPerSecondMax }
+    const options = { seconds, warmUp, validators, blocksInFlight, tokensPerSecondMax }
     const [own, theirs]: [Throughput[], Throughput[]] = [[], []]
     for (let round = 0; round < rounds; round++) {
       theirs.push(await measureCometbft(options, progress, signal))

@@ -17,7 +17,6 @@ const vendors = numbered('vendor', 2)
 const tokensPerPurchase = 5
 /** Tokens of each user, who orders more before they run out. */
 const purse = 2_048
-const warmUpSeconds = 2
 const deadlineMs = 60_000
 
 /** Yields a user's purchases without end. Their times number the purchases of all users. */
@@ -43,7 +42,7 @@ const plansOf = ({ tokenValue }: Market): CustomerPlan[] =>
 async function buyFor(
   opened: readonly Customer[],
   { network, tokenValue }: { readonly network: RunningNetwork; readonly tokenValue: bigint },
-  seconds: number,
+  { seconds, warmUp }: Omit<BenchOptions, 'validators'>,
   rate: number | undefined,
   signal: AbortSignal,
 ): Promise<{ readonly delivered: readonly Outcome[]; readonly measured: ReturnType<ReturnType<typeof measure>> }> {
@@ -59,7 +58,7 @@ async function buyFor(
       if (outcome.result === 'delivered') delivered.push(outcome)
     },
   })
-  await pause(warmUpSeconds * 1_000, signal)
+  await pause(warmUp * 1_000, signal)
   delivered = []
   const end = measure(network)
   await pause(seconds * 1_000, signal)
@@ -72,7 +71,7 @@ async function buyFor(
 
 /** Returns purchases per second, the CPU time of each process for one, and the latency at a quarter of that rate. */
 export function benchPurchases(
-  { seconds, validators }: BenchOptions,
+  { seconds, warmUp, validators }: BenchOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
@@ -85,13 +84,13 @@ export function benchPurchases(
       progress(`${users} users get tokens`)
       customers = await openCustomers(market, plansOf(market), deadlineMs)
       progress(`buying for ${seconds} s as fast as purchases are answered`)
-      const { delivered, measured } = await buyFor(customers, at, seconds, undefined, signal)
+      const { delivered, measured } = await buyFor(customers, at, { seconds, warmUp }, undefined, signal)
       const rate = delivered.length / measured.seconds
       const about = `${validators} validators, ${users} users, ${tokensPerPurchase} tokens each, ${rounded(measured.seconds)} s`
       const cpuMs = (cpu: number): number => rounded((cpu * 1_000) / delivered.length, 2)
       const all = [...measured.cpu.values()].reduce((sum, one) => sum + one, 0)
       progress(`buying for ${seconds} s at a quarter of that rate`)
-      const calm = await buyFor(customers, at, seconds, rate / 4, signal)
+      const calm = await buyFor(customers, at, { seconds, warmUp: 2 }, rate / 4, signal)
       const times = calm.delivered.map(({ latencyMs }) => latencyMs)
       return [
         { operation: 'purchases delivered', value: rounded(rate), unit: 'purchases/s', detail: about },

@@ -6,6 +6,8 @@ import { csv } from '../shared/csv.ts'
 export interface BenchOptions {
   /** How long it measures; some do so more than once. */
   readonly seconds: number
+  /** Seconds of load before that. Programs are compiled while they run, and reach their speed only then. */
+  readonly warmUp: number
   readonly validators: number
 }
 

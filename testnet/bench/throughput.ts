@@ -1,6 +1,7 @@
 // How many tokens a network finalizes in a second: token blocks signed beforehand, many in flight, over many users.
 
 import { rounded } from '../../cli/shared/statistics.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'
 import { onBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
@@ -12,7 +13,7 @@ export interface ThroughputOptions extends BenchOptions {
   readonly blocksInFlight: number
 }
 
-export const fullLoad = { tokensPerSecondMax: 40_000, blocksInFlight: 256 }
+export const fullLoad = { tokensPerSecondMax: 60_000, blocksInFlight: 256 }
 
 /** What a load yielded after the warm-up. */
 export interface Throughput {
@@ -23,28 +24,27 @@ export interface Throughput {
   readonly cpu: ReadonlyMap<string, number>
 }
 
-/** Programs are compiled while they run, and reach their speed only then. */
-export const warmUpSeconds = 5
-
 /** Loads a fresh network and measures it once it is warm. */
 export async function measureThroughput(
-  { validators, seconds, tokensPerSecondMax, blocksInFlight }: ThroughputOptions,
+  { validators, seconds, warmUp, tokensPerSecondMax, blocksInFlight }: ThroughputOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<Throughput> {
   return onBenchNetwork(validators, progress, signal, async bench => {
-    const blocks = await prepareBlocks(bench, warmUpSeconds + seconds, tokensPerSecondMax, progress)
-    progress(`submitting for ${seconds} s, ${blocksInFlight} blocks in flight`)
+    const blocks = await prepareBlocks(bench, warmUp + seconds, tokensPerSecondMax, progress)
+    progress(`submitting for ${warmUp} + ${seconds} s, ${blocksInFlight} blocks in flight`)
     const latenciesMs: number[] = []
     const onDecided = (_: unknown, latencyMs: number): void => void latenciesMs.push(latencyMs)
     const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight, onDecided })
-    await load.pass(warmUpSeconds, signal)
+    await load.pass(warmUp, signal)
     latenciesMs.length = 0
     const end = bench.measure()
     await load.pass(seconds, signal)
     const measured = end()
     const decided = [...latenciesMs]
     await load.stop()
+    if (decided.length === 0)
+      throw new MupibError('usage', 'nothing was decided after the warm-up', { hint: 'measure for more --seconds' })
     return { ...measured, tokens: decided.length * tokensPerBlock, latenciesMs: decided }
   })
 }
