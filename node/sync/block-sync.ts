@@ -174,7 +174,7 @@ export class BlockSync {
         if (!held) this.#checkRecord(signed, block)
         // Includes records that the mempool holds: they may not be on disk yet, and a final block must not be stored
         // without its records.
-        operations.push({ type: 'put', key: recordKey(signed.digest), value: (held ?? signed).bytes })
+        operations.push({ type: 'put', key: recordKey(signed.digest), value: (held ?? signed).bytes, isLasting: true })
       }
       final.push(executor.follow(block, records, certified))
       // A run may take seconds to execute, and the network has to be served meanwhile.
