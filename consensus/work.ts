@@ -27,11 +27,12 @@ function hasPendingRecord(core: Core): boolean {
   if (core.pending.size === 0) return false
   const { digest: head } = chainEnd(core)
   if (core.outside?.revision !== core.revision || core.outside.head !== head) {
-    let inside = 0
-    for (const { block } of chainTo(core, head).nodes) {
-      for (const record of block.records) if (core.pending.has(record)) inside++
-    }
-    core.outside = { revision: core.revision, head, found: core.pending.size > inside }
+    const lists = chainTo(core, head).nodes.map(({ block }) => block.records)
+    // Under load the lengths decide, and this is asked for every record that arrives.
+    const found =
+      core.pending.size > lists.reduce((sum, { length }) => sum + length, 0) ||
+      core.pending.size > lists.flat().filter(record => core.pending.has(record)).length
+    core.outside = { revision: core.revision, head, found }
   }
   return core.outside.found
 }

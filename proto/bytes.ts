@@ -28,9 +28,10 @@ export function toLatin1(bytes: Uint8Array): string {
   return text
 }
 
-/** Writes what `toLatin1` returned. For a hash, this is faster than any call into Node. */
+/** Writes what `toLatin1` returned. */
 export function putLatin1(text: string, bytes: Uint8Array, at: number): void {
-  for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i)
+  if (bufferText && bytes.length > heapBytes) bufferText.latin1Write.call(bytes, text, at, text.length)
+  else for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i)
 }
 
 /** Returns a view for reading and writing the bytes four at a time. */

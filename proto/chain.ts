@@ -167,8 +167,13 @@ function ballotMessage(network: Digest, ballot: Ballot): Uint8Array {
   return writer.finish()
 }
 
+/** Puts a vote together, without checking it. */
+export function voteOf({ kind, view, digest, outcome }: Ballot, signer: number, signature: Uint8Array): Vote {
+  return { kind, view, digest, outcome, signer, signature }
+}
+
 export function signVote(network: Digest, ballot: Ballot, signer: number, key: SigningKey): Vote {
-  return { ...ballot, signer, signature: sign(ballot.kind, ballotMessage(network, ballot), key) }
+  return voteOf(ballot, signer, sign(ballot.kind, ballotMessage(network, ballot), key))
 }
 
 export function verifyVote(network: Digest, vote: Vote, keys: readonly Uint8Array[]): boolean {
@@ -229,7 +234,7 @@ export function encodeVote(vote: Vote): Uint8Array {
 
 export function decodeVote(bytes: Uint8Array): Vote {
   const reader = new Reader(bytes)
-  const vote = { ...readBallot(reader), signer: reader.u16(), signature: reader.fixed(signatureBytes) }
+  const vote = voteOf(readBallot(reader), reader.u16(), reader.fixed(signatureBytes))
   reader.end()
   return vote
 }
@@ -252,7 +257,7 @@ function readCertificate(reader: Reader): QuorumCertificate {
     before = signer
     signatures.push({ signer, signature: reader.fixed(signatureBytes) })
   }
-  return { ...ballot, signatures }
+  return { signatures, ...ballot }
 }
 
 export function encodeQuorumCertificate(certificate: QuorumCertificate): Uint8Array {

@@ -107,6 +107,9 @@ export const sha256Latin1: (bytes: Uint8Array) => string = native
 /** Hashes the parts, one after the other, with SHA-256. */
 export const sha256Of = (...parts: readonly Uint8Array[]): Uint8Array => sha256(joined(parts))
 
+/** Does the same, and returns text as `sha256Latin1` does. */
+export const sha256Latin1Of = (...parts: readonly Uint8Array[]): string => sha256Latin1(joined(parts))
+
 /** Hashes the domain's tag and the given parts with SHA-256. */
 export function hashParts(domain: Domain, ...parts: Uint8Array[]): Uint8Array {
   return sha256Of(prefixes[domain], ...parts)

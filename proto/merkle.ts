@@ -1,7 +1,7 @@
 // Merkle trees with the shape and domain separation of RFC 9162, section 2.1.
 import { bytesOfHex, putLatin1, toHex } from './bytes.ts'
 import { assert, MupibError } from './errors.ts'
-import { type Digest, sha256, sha256Latin1, sha256Of, zeroDigest } from './hash.ts'
+import { type Digest, sha256, sha256Latin1, sha256Latin1Of, sha256Of, zeroDigest } from './hash.ts'
 import { limits } from './limits.ts'
 
 const leafPrefix = Uint8Array.of(0)
@@ -10,6 +10,9 @@ const leafPrefix = Uint8Array.of(0)
 export function leafHash(...content: readonly Uint8Array[]): Uint8Array {
   return sha256Of(leafPrefix, ...content)
 }
+
+/** Does the same for `merkleRootOfLatin1`. */
+export const leafHashLatin1 = (...content: readonly Uint8Array[]): string => sha256Latin1Of(leafPrefix, ...content)
 
 const nodeBuffer = new Uint8Array(65)
 nodeBuffer[0] = 1

@@ -18,6 +18,7 @@ export class PackedPayments {
   readonly #bytes: Uint8Array
   readonly #words: DataView
   readonly #starts: number[] = []
+  #all: readonly Payment[] | undefined
   /** Number of all tokens. */
   readonly tokens: number = 0
 
@@ -102,8 +103,9 @@ export class PackedPayments {
     }
   }
 
-  all(): Payment[] {
-    return this.#starts.map((_, payment) => this.payment(payment))
+  all(): readonly Payment[] {
+    this.#all ??= this.#starts.map((_, payment) => this.payment(payment))
+    return this.#all
   }
 }
 

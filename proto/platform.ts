@@ -14,5 +14,10 @@ type Slice = (this: Uint8Array, start: number, end: number) => string
  * would first move it out of V8's heap, which takes five times as long as the text.
  */
 export const bufferText = NodeBuffer?.prototype as unknown as
-  | { readonly hexSlice: Slice; readonly latin1Slice: Slice; readonly base64Slice: Slice }
+  | {
+      readonly hexSlice: Slice
+      readonly latin1Slice: Slice
+      readonly base64Slice: Slice
+      readonly latin1Write: (this: Uint8Array, text: string, at: number, length: number) => number
+    }
   | undefined

@@ -6,11 +6,11 @@ import { decodeHeader, headerBytes, headerDigest, outcomeOf, quorumOf, verifyQuo
 import { MupibError } from './errors.ts'
 import { checkFinality, decodeFinality } from './finality.ts'
 import { type Genesis, genesisHash, validatorKeys } from './genesis.ts'
-import type { Digest } from './hash.ts'
+import { type Digest, domainPrefix } from './hash.ts'
 import { type JsonField, parseStrictJson } from './json.ts'
 import { type SignatureCheck, verify } from './keys.ts'
 import { limits } from './limits.ts'
-import { merklePath, merkleRoot, rootFromPath } from './merkle.ts'
+import { leafHashLatin1, merklePath, merkleRoot, merkleRootOfLatin1, rootFromPath } from './merkle.ts'
 import {
   decodeRecordVerdict,
   decodeTransactionVerdict,
@@ -131,7 +131,7 @@ export function verifyAnswer(
 ): ProvedAnswer {
   const verdict = provedRecord(recordOf(answer), answer.verdictRoot)
   const transactions = provedTransactions(answer.transactionLeaves, verdict)
-  return { ...provedBlock(answer, network, keys, check), digest: verdict.record, verdict, transactions }
+  return { digest: verdict.record, verdict, transactions, ...provedBlock(answer, network, keys, check) }
 }
 
 /** A block as its validators certified it, with the leaves of all its records. */
@@ -156,7 +156,7 @@ export function verifyBlock(
 function provedTransactions(leaves: readonly Uint8Array[], record: RecordVerdict): TransactionVerdict[] {
   if (leaves.length !== record.transactions)
     fail(`${leaves.length} transactions where the record has ${record.transactions}`)
-  const root = toHex(merkleRoot(leaves.map(transactionLeafHash)))
+  const root = merkleRootOfLatin1(leaves.map(leaf => leafHashLatin1(domainPrefix('transactionLeaf'), leaf)))
   if (root !== record.transactionsRoot) fail('the transactions are not those of the record')
   return leaves.map(provedTransaction)
 }

@@ -266,6 +266,18 @@ function readPublication(reader: Reader, heading: Heading): Publication {
   return { kind: 'publication', ...heading, value, issuedAt, payBy, expiry, hashes }
 }
 
+/** Where a decoded token block keeps its payments. Copies made with `...` do not have it. */
+const packed = Symbol('packed payments')
+type WithPacked = { readonly [packed]?: PackedPayments }
+
+/** Validators never ask. One getter serves all blocks: with one for each, V8 would turn every block into a hash table. */
+const unpackedWhenAsked = {
+  enumerable: true,
+  get(this: WithPacked): readonly Payment[] {
+    return this[packed]!.all()
+  },
+}
+
 function readTokenBlock(reader: Reader, heading: Heading, content: Uint8Array): TokenBlock {
   const user = reader.fixed(32)
   const pending = reader.boolean()
@@ -283,20 +295,9 @@ function readTokenBlock(reader: Reader, heading: Heading, content: Uint8Array): 
   const { offset } = reader
   let tokensLeft: number = limits.blockTokens
   for (let i = 0; i < count; i++) tokensLeft -= skipPayment(reader, groups.length, tokensLeft)
-  let transactions: readonly Payment[] | undefined
-  return {
-    kind: 'tokenBlock',
-    ...heading,
-    user,
-    pending,
-    terms,
-    groups,
-    // validators never ask
-    get transactions() {
-      transactions ??= new PackedPayments(content, offset, count).all()
-      return transactions
-    },
-  }
+  const block: Omit<TokenBlock, 'transactions'> = { kind: 'tokenBlock', ...heading, user, pending, terms, groups }
+  Object.defineProperty(block, packed, { value: new PackedPayments(content, offset, count) })
+  return Object.defineProperty(block, 'transactions', unpackedWhenAsked) as TokenBlock
 }
 
 /** Computes the digest of an encoded record without parsing it, to see whether it is already known. */
@@ -423,6 +424,8 @@ export const countedBytes = ({ bytes, signature }: SignedRecord): number =>
 
 /** Returns the payments of a token block or return as they stand in its bytes. */
 export function packedPayments({ record, bytes }: SignedRecord<TokenBlock | Return>): PackedPayments {
+  const known = (record as WithPacked)[packed]
+  if (known) return known
   const groupsAt = 1 + 32 + 32 + 8 + 32 + 32
   const ofGroups = 2 + record.groups.length * groupBytes
   if (record.kind === 'return') return new PackedPayments(bytes, groupsAt + ofGroups, 1)

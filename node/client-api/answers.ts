@@ -36,7 +36,7 @@ export class BlockAnswers {
   /** Returns the answer to the record at this position. */
   at(place: number, { leaf, transactions }: KeptAnswer): RecordAnswer {
     const path = pathInLevels(this.#levels, place).map(toHex)
-    return { ...this.#shared, recordLeaf: leaf, leafIndex: place, path, transactionLeaves: transactions }
+    return { recordLeaf: leaf, leafIndex: place, path, transactionLeaves: transactions, ...this.#shared }
   }
 }
 

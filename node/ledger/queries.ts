@@ -1,5 +1,6 @@
 // Questions about the ledger's state for HTTP, the command line and the mempool: a token's history, the members, the
 // last records of sequences.
+import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import type { RecordKind, Role, SignedRecord, TrustTerms } from '../../proto/records.ts'
@@ -120,7 +121,7 @@ export function sequenceOfSigner(
 
 /** Returns a sequence as text, to use as a key in maps. */
 export function sequenceName({ kind, member, part }: Sequence): string {
-  return part ? `${kind}/${member}/${Buffer.from(part).toString('hex')}` : `${kind}/${member}`
+  return part ? `${kind}/${member}/${toHex(part)}` : `${kind}/${member}`
 }
 
 /**

@@ -100,7 +100,7 @@ function reading<V>(read: (reader: Reader) => V): (bytes: Uint8Array) => V {
 }
 
 function nameOf<T extends string>(table: Readonly<Record<T, number>>, value: number): T {
-  for (const [name, tag] of Object.entries(table)) if (tag === value) return name as T
+  for (const name in table) if (table[name] === value) return name
   throw new RangeError(`no such number in a state row: ${value}`)
 }
 

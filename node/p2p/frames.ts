@@ -70,8 +70,8 @@ export class FrameDecoder {
    */
   next(): Uint8Array | undefined {
     if (this.bufferedBytes < framePrefixBytes) return undefined
-    const view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset + this.#start, framePrefixBytes)
-    const length = view.getUint32(0)
+    let length = 0
+    for (let i = 0; i < framePrefixBytes; i++) length = length * 256 + this.#buffer[this.#start + i]!
     if (length === 0) throw new MupibError('malformed', 'a frame of no bytes')
     if (length > this.#frameBytesMax) {
       throw new MupibError('too_large', `a frame of ${length} bytes where ${this.#frameBytesMax} are allowed`)

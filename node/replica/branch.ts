@@ -30,6 +30,8 @@ export class Branch {
   readonly unfinalized: readonly Unfinalized[]
   readonly #header: Header
   readonly #quietMs: number
+  /** Parts of budgets, by certificate: every record that arrives asks. */
+  readonly #spent = new Map<Digest, number>()
   #arrivals: Rehearsal | undefined
 
   /**
@@ -92,12 +94,14 @@ export class Branch {
    * if they never will be (E8, E9).
    */
   budgetPause(certificate: Digest): number {
-    return budgetPause(this.view, certificate, this.#parent)
+    return this.budgetSpent(certificate) < 1 ? 0 : budgetPause(this.view, certificate, this.#parent)
   }
 
   /** Returns the part of a day's budget that the certificate has spent. */
   budgetSpent(certificate: Digest): number {
-    return budgetSpent(this.view, certificate, this.#parent)
+    const part = this.#spent.get(certificate) ?? budgetSpent(this.view, certificate, this.#parent)
+    this.#spent.set(certificate, part)
+    return part
   }
 
   /** Returns the part of a day's budget that each member has spent with its newest certificate, if any. */

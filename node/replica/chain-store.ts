@@ -114,7 +114,7 @@ export function finalBlockOperations(
     operations.push({
       type: 'put',
       key: answerKey(answer.record),
-      value: encodeAnswer({ ...answer, height, place }),
+      value: encodeAnswer({ height, place, ...answer }),
       isLasting: true,
     })
     operations.push({ type: 'delete', key: pendingRecordKey(answer.record) })

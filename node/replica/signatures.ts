@@ -8,6 +8,7 @@ import {
   type Vote,
   verifyProposal,
   verifyVote,
+  voteOf,
 } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/hash.ts'
 
@@ -36,10 +37,10 @@ export class SignatureVerifier {
    * Returns whether a quorum of different validators signed. Decoding made sure that signers are in ascending order.
    */
   certificate(certificate: QuorumCertificate): boolean {
-    const { signatures, ...ballot } = certificate
+    const { signatures } = certificate
     let before = -1
     for (const { signer, signature } of signatures) {
-      if (signer <= before || !this.vote({ ...ballot, signer, signature })) return false
+      if (signer <= before || !this.vote(voteOf(certificate, signer, signature))) return false
       before = signer
     }
     return signatures.length >= quorumOf(this.#keys.length)

@@ -192,8 +192,8 @@ export const consensusBugs: readonly ConsensusBug[] = [
     patches: [
       change(
         'node/replica/signatures.ts',
-        'const { signatures, ...ballot } = certificate',
-        'if (BUG) return true\n    const { signatures, ...ballot } = certificate',
+        'const { signatures } = certificate',
+        'if (BUG) return true\n    const { signatures } = certificate',
       ),
     ],
     wish: { adversaries: ['forger'] },
