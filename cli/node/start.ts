@@ -1,4 +1,5 @@
 // `node start`: runs a validator as a separate process.
+import { setFlagsFromString } from 'node:v8'
 import { readGenesis, readValidatorConfig } from '../../node/config.ts'
 import type { InjectedMachineFor } from '../../node/replica/fault-injection.ts'
 import type { RunningValidator } from '../../node/validator.ts'
@@ -39,6 +40,9 @@ export async function startNode(
   const { stopped, release } = signalToStop()
   try {
     const validator = await startValidator(configFile, injectedFor)
+    // Records lie outside V8's small heap and would have it collected every second; this is V8's largest own step.
+    // Not earlier: a changed flag makes Node compile its own modules anew.
+    setFlagsFromString('--heap-growing-percent=300')
     await runUntil(stopped, validator, runFile, progress)
   } finally {
     release()
