@@ -4,11 +4,18 @@ import { signProposal, signVote } from '../../proto/chain.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import type { Home } from '../home.ts'
+import type { SignatureVerifier } from './signatures.ts'
 
-export function coreConfigOf(home: Home, { timing, validators }: Genesis, self: number, key: SigningKey): CoreConfig {
+export function coreConfigOf(
+  home: Home,
+  { timing, validators }: Genesis,
+  self: number,
+  key: SigningKey,
+  signatures: SignatureVerifier,
+): CoreConfig {
   const { network, genesis } = home
   const signer: CoreConfig['signer'] = {
-    vote: ballot => signVote(network, ballot, self, key),
+    vote: ballot => signatures.own(signVote(network, ballot, self, key)),
     proposal: block => signProposal(network, block, key),
   }
   const first = { block: genesis.block, outcome: genesis.outcome }

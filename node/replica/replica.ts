@@ -89,11 +89,11 @@ export class Replica {
     const { home, genesis, self, key, injectedFor, peers, failed } = options
     const { mempool } = this
     this.#options = options
-    const config = coreConfigOf(home, genesis, self, key)
+    this.#signatures = new SignatureVerifier(home.network, validatorKeys(genesis))
+    const config = coreConfigOf(home, genesis, self, key, this.#signatures)
     this.core = createCore(config, home.restored)
     const honest = machineOf(this.core)
     this.#injected = injectedFor?.(honest, config, home.restored) ?? { machine: honest }
-    this.#signatures = new SignatureVerifier(home.network, validatorKeys(genesis))
     this.#loop = this.#createLoop()
     const missing = (block: Block, records: readonly Digest[]): void => this.#missing.fetchRecords(block, records)
     this.executor = new Executor({ ...home, genesis, mempool, missing })

@@ -14,6 +14,9 @@ import type { Digest } from '../../proto/hash.ts'
 
 const signaturesRemembered = 16_384
 
+const nameOf = ({ kind, view, signer, digest, outcome, signature }: Vote): string =>
+  `${kind}${view}/${signer}/${digest}${outcome}${toLatin1(signature)}`
+
 /** Checks votes, certificates and proposals against the validators' keys. Never throws for bad content. */
 export class SignatureVerifier {
   readonly #network: Digest
@@ -25,8 +28,14 @@ export class SignatureVerifier {
     this.#keys = keys
   }
 
+  /** Remembers a vote that was just signed here, since it comes back in certificates. Returns it. */
+  own(vote: Vote): Vote {
+    this.#verified.set(nameOf(vote), true)
+    return vote
+  }
+
   vote(vote: Vote): boolean {
-    const name = `${vote.kind}${vote.view}/${vote.signer}/${vote.digest}${vote.outcome}${toLatin1(vote.signature)}`
+    const name = nameOf(vote)
     if (this.#verified.get(name)) return true
     if (!verifyVote(this.#network, vote, this.#keys)) return false
     this.#verified.set(name, true)
