@@ -70,9 +70,9 @@ export const statePrefixes = {
   budget: 19,
 } as const
 
-/** Returns whether a row is of the large kinds that are written once. */
+/** Returns whether a row is of the kinds that every record adds and none changes. */
 export const isLastingRow = (key: Uint8Array): boolean =>
-  key[0] === statePrefixes.decision || key[0] === statePrefixes.hashes
+  key[0] === statePrefixes.decision || key[0] === statePrefixes.hashes || key[0] === statePrefixes.record
 
 /** A kind of row: makes its key from K and its value from V. */
 export interface Row<K extends readonly unknown[], V> {

@@ -22,6 +22,8 @@ export class ValueLog {
   /** Undefined while the log is empty: most stores never need one. */
   #file: FileHandle | undefined
   #length = 0
+  /** Holds one chunk after the other. */
+  #spare = Buffer.alloc(0)
 
   constructor(folder: string) {
     this.#folder = folder
@@ -73,7 +75,9 @@ export class ValueLog {
 
   /** Appends values and syncs them. Returns a pointer for each. Calls must not overlap. */
   async append(values: readonly Uint8Array[]): Promise<Uint8Array[]> {
-    const chunk = Buffer.allocUnsafe(values.reduce((sum, { length }) => sum + length, trailerBytes))
+    const bytes = values.reduce((sum, { length }) => sum + length, trailerBytes)
+    if (bytes > this.#spare.length) this.#spare = Buffer.allocUnsafe(bytes)
+    const chunk = this.#spare.subarray(0, bytes)
     let at = 0
     const pointers = values.map(value => {
       const pointer = Buffer.allocUnsafe(pointerBytes)
