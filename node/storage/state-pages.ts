@@ -11,7 +11,7 @@
 // Hashes are latin1 text of 32 characters. node:crypto creates them in half the time of buffers, and they can be compared
 // and used as keys of maps.
 import { putLatin1 } from '../../proto/bytes.ts'
-import { sha256Latin1 } from '../../proto/hash.ts'
+import { sha256Latin1, sha256Latin1Of } from '../../proto/hash.ts'
 
 /** SHA-256 as latin1 text. */
 export type HashText = string
@@ -61,7 +61,8 @@ function asBuffer(bytes: Uint8Array): Buffer {
 }
 
 export function hashKey(key: Uint8Array): HashText {
-  return sha256Latin1(key)
+  // by way of a copy, so that the key can stay in V8's heap
+  return sha256Latin1Of(key)
 }
 
 let scratch = Buffer.allocUnsafe(4096)
