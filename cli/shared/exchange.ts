@@ -90,6 +90,19 @@ export async function exchange(request: HttpRequest): Promise<HttpReply> {
   }
 }
 
+/** Returns a page that needs no signature. Throws `not_found` unless its status is 200, and as `exchange` does. */
+export async function getText(page: string, origin: string, limitMs = 10_000): Promise<string> {
+  const url = new URL(page, origin)
+  const request = { method: 'GET', url, headers: {}, body: new Uint8Array(), signal: undefined }
+  const { status, body } = await exchange({ limitMs, replyBytesMax: 64 * 1024 * 1024, ...request })
+  if (status !== 200) throw new MupibError('not_found', `${url} answers ${status}`)
+  return new TextDecoder().decode(body)
+}
+
+/** Does the same for JSON, whose shape is not checked. */
+export const getJson = async <T>(page: string, origin: string, limitMs?: number): Promise<T> =>
+  JSON.parse(await getText(page, origin, limitMs)) as T
+
 function attempt(
   { method, url, headers, body, replyBytesMax }: HttpRequest,
   onOpen: (request: http.ClientRequest) => void,

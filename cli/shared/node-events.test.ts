@@ -1,4 +1,6 @@
 // A listener that stops leaves no connection behind, which would keep the process alive.
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, it, vi } from 'vitest'
@@ -33,4 +35,19 @@ it('ends with its signal, also after garbage was collected, and with its reader'
   for await (const _ of nodeEvents(url, new AbortController().signal)) break
   await vi.waitFor(() => expect(listeners).toBe(0))
   await stop()
+})
+
+it.each([
+  ['101 Switching\r\nConnection: upgrade\r\nUpgrade: other\r\n\r\n', 'unreachable'],
+  ['200 OK\r\nTransfer-Encoding: chunked\r\n\r\na\r\ndata: {}\n\n\r\n0\r\n\r\n', undefined],
+])('a listener that stops at the first event ends after %j', async (reply, code) => {
+  const server = createServer(({ socket }) => socket.write(`HTTP/1.1 ${reply}`))
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  const stop = new AbortController()
+  const listen = async (): Promise<void> => {
+    for await (const _ of nodeEvents(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, stop.signal))
+      stop.abort()
+  }
+  expect(await listen().catch(error => error.code)).toBe(code)
+  await new Promise(resolve => server.close(resolve))
 })

@@ -1,4 +1,6 @@
 // Listens to a validator's /events (server-sent events, WHATWG HTML section 9.2) instead of polling.
+import { request as httpRequest, type IncomingMessage } from 'node:http'
+import { request as httpsRequest } from 'node:https'
 import type { NodeEvent } from '../../node/monitoring/http.ts'
 import { MupibError } from '../../proto/errors.ts'
 
@@ -10,22 +12,24 @@ const eventCharsMax = 1024 * 1024
  * `unreachable` if nothing answers.
  */
 export async function* nodeEvents(http: string, signal: AbortSignal): AsyncGenerator<NodeEvent> {
-  let response: Response
+  const url = new URL('/events', http)
+  const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, { signal })
+  // Node leaves nobody to hear of an abort that comes just as the response ends
+  request.once('socket', socket => socket.on('error', () => {}))
+  let response: IncomingMessage
   try {
-    response = await fetch(new URL('/events', http), { signal, redirect: 'error' })
+    response = await new Promise((resolve, reject) =>
+      request.on('response', resolve).on('error', reject).on('close', reject).end(),
+    )
   } catch (error) {
     if (signal.aborted) return
     throw new MupibError('unreachable', `nothing answers at ${http}`, { cause: error })
   }
-  if (!response.ok || !response.body) throw new MupibError('unreachable', `${http}/events answers ${response.status}`)
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
-  const end = (): void => void reader.cancel().catch(() => {})
-  // Node 20 forgets the signal of a fetch under way once it has collected garbage
-  signal.addEventListener('abort', end, { once: true })
   let rest = ''
   try {
-    for (let read = await reader.read(); !read.done; read = await reader.read()) {
-      const messages = (rest + read.value).split('\n\n')
+    if (response.statusCode !== 200) throw new MupibError('unreachable', `${url} answers ${response.statusCode}`)
+    for await (const text of response.setEncoding('utf8')) {
+      const messages = `${rest}${text}`.split('\n\n')
       rest = messages.pop() ?? ''
       if (rest.length > eventCharsMax) throw new MupibError('too_large', `${http} sends an event without an end`)
       for (const message of messages) {
@@ -35,9 +39,8 @@ export async function* nodeEvents(http: string, signal: AbortSignal): AsyncGener
     }
   } catch (error) {
     // a killed node resets the connection, which simply ends its events
-    if (!signal.aborted && !(error instanceof TypeError)) throw error
+    if (!signal.aborted && (error as NodeJS.ErrnoException).code !== 'ECONNRESET') throw error
   } finally {
-    signal.removeEventListener('abort', end)
-    end()
+    request.destroy()
   }
 }

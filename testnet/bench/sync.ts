@@ -1,4 +1,5 @@
 // How fast a validator that was away catches up, next to the rate at which the others went on without it.
+import { getJson } from '../../cli/shared/exchange.ts'
 import { nodeEvents } from '../../cli/shared/node-events.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -36,7 +37,7 @@ export async function benchSync(options: BenchOptions, progress: Progress, signa
     const live = await load.rate(options.seconds, signal)
     await load.stop()
     const { http } = bench.network.processes.get(validators[0]!.name)!.run
-    const { height } = (await (await fetch(new URL('/status', http))).json()) as { height: number }
+    const { height } = await getJson<{ height: number }>('/status', http)
     const tokens = load.decided * tokensPerBlock
     progress(`${absent.name} is back and fetches ${tokens} tokens in ${height} blocks`)
     const { run } = await restartActor(absent, undefined, signal)

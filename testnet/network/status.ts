@@ -1,6 +1,6 @@
 // What the processes of a network say of themselves, the dead and the paused ones included.
+import { getJson } from '../../cli/shared/exchange.ts'
 import { type RunInfo, readRunFile } from '../../cli/shared/run-file.ts'
-import { deadline } from '../../node/deadline.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type ClockShift, clockShiftOf } from './clock/clock.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
@@ -59,8 +59,7 @@ async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Pr
   if (entry.paused) return { ...known, state: 'paused' }
   if (run?.pid !== entry.pid) return { ...known, state: 'starting' }
   try {
-    const response = await fetch(new URL('/status', run.http), { signal: deadline(answerLimitMs) })
-    const told = (await response.json()) as Record<string, unknown>
+    const told = await getJson<Record<string, unknown>>('/status', run.http, answerLimitMs)
     return { state: 'running', ...told, ...known }
   } catch {
     return { ...known, state: 'silent' }
@@ -86,8 +85,7 @@ async function brokenLinks({ relay }: NetworkFiles): Promise<LinkRule[] | undefi
   const run = relay && runOf(relay)
   if (!run) return undefined
   try {
-    const response = await fetch(new URL('/links', run.http), { signal: deadline(answerLimitMs) })
-    const links = (await response.json()) as readonly LinkState[]
+    const links = await getJson<readonly LinkState[]>('/links', run.http, answerLimitMs)
     return links
       .filter(({ rules }) => Object.keys(rules).length > 0)
       .map(({ from, to, rules }) => ({ from, to, rules }))

@@ -52,7 +52,7 @@ const forOurs: Readonly<Record<string, string>> = {
 }
 
 /** What has the globals. */
-const injected = ['globals.ts', 'crypto-global.ts', 'process.ts', 'fetch.ts']
+const injected = ['globals.ts', 'crypto-global.ts', 'process.ts']
 
 /** Other ways to them, by which libraries go, and what stands in an injected file instead. */
 const define = { 'AbortSignal.timeout': 'timeoutSignal', 'globalThis.crypto': 'crypto' }

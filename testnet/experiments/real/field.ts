@@ -1,11 +1,12 @@
 // The processes of a run as faults treat them: each started, ended and stopped by one at a time, and every life and death of theirs written down.
+
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { toMupibError } from '../../../cli/shared/errors.ts'
+import { getJson } from '../../../cli/shared/exchange.ts'
 import { readJson } from '../../../cli/shared/files.ts'
 import { readRunFile } from '../../../cli/shared/run-file.ts'
-import { deadline } from '../../../node/deadline.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
 import {
@@ -247,8 +248,7 @@ export class Field {
   /** A page of a process as it answers now; undefined if it does not, in time. */
   async get<T>(name: string, page: string, limitMs: number = statusLimitMs): Promise<T | undefined> {
     try {
-      const response = await fetch(new URL(page, this.http(name)), { signal: deadline(limitMs) })
-      return response.ok ? ((await response.json()) as T) : undefined
+      return await getJson<T>(page, this.http(name), limitMs)
     } catch {
       return undefined
     }

@@ -1,7 +1,9 @@
 // The end of a run: what is open is finished, everybody catches up, and then everything is read: first from the running nodes, then from their files.
+
 import * as fs from 'node:fs'
 import { openBankHome } from '../../../cli/bank/home.ts'
-import { deadline } from '../../../node/deadline.ts'
+import { getJson } from '../../../cli/shared/exchange.ts'
+import { codeOf } from '../../../node/faults.ts'
 import { answerDigest } from '../../load/probes.ts'
 import { unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
@@ -120,13 +122,10 @@ const bytes = (hex: string): Uint8Array => Buffer.from(hex, 'hex')
 /** What a node answers for a record now; undefined if it says nothing in time, which is no word on the record. */
 async function ask(http: string, record: string): Promise<{ readonly answer: string | undefined } | undefined> {
   try {
-    const signal = deadline(readLimitMs)
-    const response = await fetch(new URL(`/records/${record}`, http), { signal })
-    if (!response.ok) return { answer: undefined }
-    const { recordLeaf, transactionLeaves } = ((await response.json()) as ShownRecord).proof
-    return { answer: answerDigest(bytes(recordLeaf), transactionLeaves.map(bytes)) }
-  } catch {
-    return undefined
+    const { proof } = await getJson<ShownRecord>(`/records/${record}`, http, readLimitMs)
+    return { answer: answerDigest(bytes(proof.recordLeaf), proof.transactionLeaves.map(bytes)) }
+  } catch (error) {
+    return codeOf(error) === 'not_found' ? { answer: undefined } : undefined
   }
 }
 

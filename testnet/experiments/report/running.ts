@@ -1,8 +1,9 @@
 // A network that somebody runs by hand, as a run to be checked and reported: from its validators' logs, and from their pages if they still answer.
+
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import { getJson } from '../../../cli/shared/exchange.ts'
 import { readGenesis } from '../../../node/config.ts'
-import { deadline } from '../../../node/deadline.ts'
 import type { ListedBlock } from '../../../node/monitoring/http.ts'
 import { networkLimits } from '../../../node/p2p/limits.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -49,8 +50,7 @@ async function blocksOf({ http, height }: ActorStatus): Promise<ListedBlock[]> {
   const blocks: ListedBlock[] = []
   try {
     for (let from = Math.max(1, height - pageBlocks * pagesMax); ; ) {
-      const url = new URL(`/blocks?from=${from}&limit=${pageBlocks}`, http)
-      const page = (await (await fetch(url, { signal: deadline(answerLimitMs) })).json()) as ListedBlock[]
+      const page = await getJson<ListedBlock[]>(`/blocks?from=${from}&limit=${pageBlocks}`, http, answerLimitMs)
       blocks.push(...page)
       if (page.length < pageBlocks) return blocks
       from = page.at(-1)!.height + 1

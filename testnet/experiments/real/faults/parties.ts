@@ -1,9 +1,10 @@
 // Faults that parties make: floods of records, garbage, requests and connections, and a certificate that is revoked in mid-load.
+
 import * as fs from 'node:fs'
 import * as net from 'node:net'
 import { renew as renewCertificate, revoke as revokeCertificate } from '../../../../cli/authority/authority.ts'
+import { exchange } from '../../../../cli/shared/exchange.ts'
 import { paymentDigest } from '../../../../cli/shared/payment.ts'
-import { deadline } from '../../../../node/deadline.ts'
 import { layOutTokens } from '../../../../node/ledger/form.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { assert, MupibError } from '../../../../proto/errors.ts'
@@ -92,9 +93,9 @@ function floodOfRequests(field: Field): Flood {
     send: async count => {
       const base = field.http(targets[count % targets.length]!)
       const headers = { 'content-type': 'application/json' }
-      const body = count % 2 === 0 ? '{"payment": "none"}' : '{'
-      const init = { method: 'POST', headers, body, signal: deadline(2_000) }
-      await (await fetch(new URL('/payments', base), init)).arrayBuffer()
+      const body = Buffer.from(count % 2 === 0 ? '{"payment": "none"}' : '{')
+      const url = new URL('/payments', base)
+      await exchange({ method: 'POST', url, headers, body, limitMs: 2_000, signal: undefined, replyBytesMax: 65_536 })
     },
     close: async () => {},
   }
