@@ -1,5 +1,4 @@
 // Certificates: what was issued can be read again, openssl accepts it, and anything else is refused.
-import 'reflect-metadata'
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as crypto from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -7,16 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bytesEqual, toHex } from './bytes.ts'
-import {
-  type Certificate,
-  certificateToPem,
-  checkIssuer,
-  createRootCertificate,
-  issueCertificate,
-  parseCertificate,
-  renewCertificate,
-} from './certificates.ts'
+import { type Certificate, certificateToPem, checkIssuer, parseCertificate } from './certificates.ts'
 import { sha256Hex } from './hash.ts'
+import { createRootCertificate, issueCertificate, renewCertificate } from './issuing.ts'
 import { derToPem, pemToDer } from './pem.ts'
 import { type Role, roles } from './records.ts'
 import { decoded, keyOf } from './testing/fixtures.ts'
@@ -139,6 +131,48 @@ describe('refuses', () => {
       expect(decoded(check, flipped), `byte ${at}`).toEqual(bad)
     }
   })
+  it.each([
+    ['0603551d0e', '0603551d23', 'stands twice'],
+    ['0603551d0f', '0603551d7f', 'critical and unknown'],
+    ['30060101ff020100', '3006010100020100', 'a root that may not issue'],
+    ['040403020106', '040403020102', 'without keyCertSign'],
+    ['040403020780', '040403020640', 'without digitalSignature'],
+    ['040403020780', '040403020880', 'without digitalSignature'],
+    ['170d323630313031', '170d323630323330', 'does not exist'],
+    ['05616c696365', '05612c204f3d', 'is no name'],
+    ['040403020780', '040403020284', 'with keyCertSign'],
+  ])('a field in which %s became %s: %s', async (before, after, why) => {
+    const issuerKey = keyOf('authority')
+    const issuer = await createRootCertificate({ name: 'authority', key: issuerKey, ...validity })
+    const user = { name: 'alice', role: 'user', publicKey: keyOf('alice').publicKey } as const
+    const both = [issuer, await issueCertificate({ issuer, issuerKey, ...user, ...validity })]
+    const hex = both.map(({ der }) => toHex(der)).find(text => text.includes(before))!
+    expect(() => parseCertificate(Buffer.from(hex.replace(before, after), 'hex'))).toThrow(why)
+  })
+
+  it('whatever OpenSSL would read otherwise', async () => {
+    const { der } = await createRootCertificate({
+      name: 'authority',
+      key: keyOf('authority'),
+      serialNumber: '4321',
+      ...validity,
+    })
+    let read = 0
+    for (let bit = 0; bit < der.length * 8; bit++) {
+      const changed = der.with(bit >> 3, der[bit >> 3]! ^ (1 << (bit & 7)))
+      const result = decoded(parseCertificate, changed)
+      if ('code' in result) continue
+      const ours = result.value
+      read += 1
+      const { subject, validFrom, validTo, serialNumber } = new crypto.X509Certificate(changed)
+      const { notBefore, notAfter } = ours.facts
+      expect(subject).toBe(`CN=${ours.name}\nOU=${ours.role}\nO=mupib`)
+      expect([validFrom, validTo].map(Date.parse)).toEqual([notBefore, notAfter])
+      expect(BigInt(`0x${serialNumber}`)).toBe(BigInt(`0x${ours.serialNumber}`))
+    }
+    expect(read).toBeGreaterThan(500)
+  })
+
   it('other kinds of key', () => {
     const pem = derToPem(issued[0]!.der)
     expect(pemToDer(pem)).toEqual(issued[0]!.der)

@@ -1,13 +1,11 @@
 // X.509 certificates (RFC 5280) with Ed25519 keys (RFC 8410). The authority is the root; under it are banks,
 // auditors, vendors, users and validators. An extension of our own holds the role, and the subject's OU repeats it
-// for people and openssl.
-import 'reflect-metadata'
-import * as x509 from '@peculiar/x509'
-import { bytesEqual, fromHex, toHex } from './bytes.ts'
+// for people and openssl. This file reads exactly that form (docs/decisions/certificate-reader.md); issuing.ts writes it.
+import { bytesEqual, toHex, toLatin1 } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import type { Genesis } from './genesis.ts'
-import { sha256, sha256Hex } from './hash.ts'
-import { publicKeyOfSpki, type SigningKey, signatureBytes, signUntagged, spkiOf, verifyUntagged } from './keys.ts'
+import { sha256Hex } from './hash.ts'
+import { publicKeyOfSpki, signatureBytes, verifyUntagged } from './keys.ts'
 import { limits } from './limits.ts'
 import { derToPem, pemToDer } from './pem.ts'
 import { publicKeyFault } from './public-key.ts'
@@ -17,12 +15,12 @@ import { type CertificateFacts, isName, type Role, roles } from './records.ts'
  * Our extension: a UTF8String with the role. The arc is RFC 5612's example number; the extension is not critical, so
  * others can verify these certificates.
  */
-const roleExtension = '1.3.6.1.4.1.32473.17.1'
+export const roleExtension = '1.3.6.1.4.1.32473.17.1'
 /**
  * Another extension, in certificates of users and vendors: an OCTET STRING with the person's earlier keys, 32 bytes
  * each.
  */
-const replacedKeysExtension = '1.3.6.1.4.1.32473.17.2'
+export const replacedKeysExtension = '1.3.6.1.4.1.32473.17.2'
 
 /** A parsed certificate of the form that this file defines. `checkIssuer` says who issued it. */
 export interface Certificate {
@@ -38,59 +36,6 @@ export interface Certificate {
   readonly der: Uint8Array
 }
 
-interface Validity {
-  /** Milliseconds since 1970; X.509 stores whole seconds, so both are rounded down. */
-  readonly notBefore: number
-  readonly notAfter: number
-}
-
-export interface RootRequest extends Validity {
-  readonly name: string
-  readonly key: SigningKey
-  /** A positive number as hex; random if omitted. */
-  readonly serialNumber?: string
-}
-
-export interface CertificateRequest extends Validity {
-  readonly issuer: Certificate
-  readonly issuerKey: SigningKey
-  readonly name: string
-  readonly role: Exclude<Role, 'authority'>
-  readonly publicKey: Uint8Array
-  /** For users and vendors, as hex. */
-  readonly replacedKeys?: readonly string[]
-  readonly serialNumber?: string
-}
-
-/** Creates the authority's self-signed root certificate. */
-export async function createRootCertificate(request: RootRequest): Promise<Certificate> {
-  return create({
-    ...request,
-    role: 'authority',
-    publicKey: request.key.publicKey,
-    issuerName: undefined,
-    issuerKey: request.key,
-  })
-}
-
-/** Issues a certificate under a root. Throws `bad_certificate` if the request or the issuer is unsuitable. */
-export async function issueCertificate(request: CertificateRequest): Promise<Certificate> {
-  const { issuer, issuerKey } = request
-  if (issuer.role !== 'authority') throw new MupibError('bad_certificate', `a ${issuer.role} issues no certificates`)
-  if (!bytesEqual(issuer.facts.publicKey, issuerKey.publicKey))
-    throw new MupibError('bad_certificate', 'the issuer key is not that of the issuer certificate')
-  return create({ ...request, issuerName: issuer.name })
-}
-
-/** Reissues an earlier certificate with the same name and role, for the same or a new key. */
-export async function renewCertificate(
-  earlier: Certificate,
-  request: Omit<CertificateRequest, 'name' | 'role' | 'publicKey'> & { readonly publicKey?: Uint8Array },
-): Promise<Certificate> {
-  if (earlier.role === 'authority') throw new MupibError('bad_certificate', 'a root is not renewed but replaced')
-  return issueCertificate({ publicKey: earlier.facts.publicKey, ...request, name: earlier.name, role: earlier.role })
-}
-
 /**
  * Parses a DER or PEM certificate and checks that it has the form this file defines: an Ed25519 key, one name and
  * role, matching constraints. Does not check its signature. Throws `bad_certificate`.
@@ -99,7 +44,6 @@ export function parseCertificate(derOrPem: Uint8Array | string): Certificate {
   const der = typeof derOrPem === 'string' ? pemToDer(derOrPem) : new Uint8Array(derOrPem)
   if (der.length > limits.certificateBytes) refuse(`more than ${limits.certificateBytes} bytes`)
   try {
-    splitCertificate(der)
     return parse(der)
   } catch (cause) {
     if (cause instanceof MupibError && cause.code === 'bad_certificate') throw cause
@@ -167,123 +111,78 @@ export function checkGenesisCertificates(genesis: Genesis): void {
   })
 }
 
-function refuse(what: string): never {
+/** Throws `bad_certificate`. */
+export function refuse(what: string): never {
   throw new MupibError('bad_certificate', `a certificate that is refused: ${what}`)
 }
 
-const subjectOf = (name: string, role: Role): string => `CN=${name}, OU=${role}, O=mupib`
+/** The distinguished name of a party. */
+export const subjectOf = (name: string, role: Role): string => `CN=${name}, OU=${role}, O=mupib`
 
-/** RFC 7093, method 1: the leftmost 160 bits of SHA-256 over the key. */
-const keyIdentifier = (publicKey: Uint8Array): string => toHex(sha256(publicKey).subarray(0, 20))
-
-function randomSerial(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(16))
-  // makes the number positive and its encoding as short as possible
-  bytes[0] = (bytes[0]! & 0x3f) | 0x40
-  return toHex(bytes)
-}
-
-const roleValue = (role: Role): Uint8Array<ArrayBuffer> =>
+/** The value of the role's extension. */
+export const roleValue = (role: Role): Uint8Array<ArrayBuffer> =>
   Uint8Array.of(0x0c, role.length, ...new TextEncoder().encode(role))
 
-/** An OCTET STRING (ITU-T X.690, 8.7) with its length in the shortest form. */
-function derOctets(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const { length } = bytes
-  const short = length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
-  return Uint8Array.of(0x04, ...short, ...bytes)
+/** By their encoded identifiers. */
+const attributes: Readonly<Record<string, string>> = { '0603550403': 'CN', '060355040b': 'OU', '060355040a': 'O' }
+
+/** Reads a distinguished name as `subjectOf` writes it. Values are UTF8String or PrintableString. */
+function nameOf(element: Uint8Array): string {
+  const parts = partsOf(element).map(set => {
+    const [type, value] = partsOf(contentOf(set, 0x31))
+    const text = toLatin1(contentOf(value!, value![0] === 0x0c ? 0x0c : 0x13))
+    if (!isName(text)) refuse(`${JSON.stringify(text)} is no name`)
+    return `${attributes[toHex(type!)] ?? refuse('a name with other parts than CN, OU and O')}=${text}`
+  })
+  return parts.join(', ')
 }
 
-function extensionsOf({ role, publicKey, issuerKey, replacedKeys = [] }: Creation): x509.Extension[] {
-  const isRoot = role === 'authority'
-  const usage = isRoot
-    ? x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign
-    : x509.KeyUsageFlags.digitalSignature
-  return [
-    isRoot
-      ? new x509.BasicConstraintsExtension(true, 0, true)
-      : new x509.BasicConstraintsExtension(false, undefined, true),
-    new x509.KeyUsagesExtension(usage, true),
-    new x509.SubjectKeyIdentifierExtension(keyIdentifier(publicKey)),
-    new x509.AuthorityKeyIdentifierExtension(keyIdentifier(issuerKey.publicKey)),
-    new x509.Extension(roleExtension, false, roleValue(role)),
-    ...(replacedKeys.length > 0
-      ? [new x509.Extension(replacedKeysExtension, false, derOctets(fromHex(replacedKeys.join(''))))]
-      : []),
-  ]
-}
-
-interface Creation extends Validity {
-  readonly name: string
-  readonly role: Role
-  readonly publicKey: Uint8Array
-  /** Undefined if self-signed. */
-  readonly issuerName: string | undefined
-  readonly issuerKey: SigningKey
-  readonly replacedKeys?: readonly string[]
-  readonly serialNumber?: string
-}
-
-async function create(creation: Creation): Promise<Certificate> {
-  const { name, role, publicKey, issuerName, issuerKey } = creation
-  if (!isName(name)) refuse(`one for '${name}', which is no name`)
-  const notBefore = Math.floor(creation.notBefore / 1000) * 1000
-  const notAfter = Math.floor(creation.notAfter / 1000) * 1000
-  if (!(notBefore >= 0 && notBefore <= notAfter && notAfter < Date.UTC(10_000, 0)))
-    refuse('one that ends before it begins, or beyond the year 9999')
-  const parameters = {
-    serialNumber: creation.serialNumber ?? randomSerial(),
-    subject: subjectOf(name, role),
-    issuer: subjectOf(issuerName ?? name, 'authority'),
-    notBefore: new Date(notBefore),
-    notAfter: new Date(notAfter),
-    publicKey: new x509.PublicKey(new Uint8Array(spkiOf(publicKey))),
-    extensions: extensionsOf(creation),
-    signingAlgorithm: { name: 'Ed25519' },
-  }
-  // Ed25519 signs the certificate's content, which the library exposes only in a finished certificate. So build one
-  // without a signature to get the content, then the real one. Our own keys sign, so no second handle to a key
-  // exists.
-  const draft = await x509.X509CertificateGenerator.create({ ...parameters, signature: new Uint8Array(signatureBytes) })
-  const signature = signUntagged(splitCertificate(new Uint8Array(draft.rawData)).tbs, issuerKey)
-  const whole = await x509.X509CertificateGenerator.create({ ...parameters, signature: new Uint8Array(signature) })
-  return parseCertificate(new Uint8Array(whole.rawData))
+/** Reads a UTCTime, whose years are 1950 to 2049, or a GeneralizedTime (RFC 5280, 4.1.2.5). */
+function timeOf(element: Uint8Array): number {
+  const isShort = element[0] === 0x17
+  const text = toLatin1(contentOf(element, isShort ? 0x17 : 0x18))
+  const whole = isShort ? `${text < '5' ? 20 : 19}${text}` : text
+  const iso = whole.replace(/^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/, '$1-$2-$3T$4:$5:$6.000Z')
+  if (iso === whole || new Date(iso).toJSON() !== iso) refuse('a time that does not exist')
+  return Date.parse(iso)
 }
 
 function parse(der: Uint8Array): Certificate {
-  const parsed = new x509.X509Certificate(new Uint8Array(der))
-  const publicKey = publicKeyOfSpki(new Uint8Array(parsed.publicKey.rawData))
+  const fields = partsOf(splitCertificate(der).tbs)
+  // RFC 5280, 4.1
+  const [version, serial, algorithm, issuer, validity, subject, spki, tagged] = fields
+  if (fields.length !== 8 || toHex(version!) !== 'a003020102' || toHex(algorithm!) !== ed25519Identifier)
+    refuse('not of version 3 with Ed25519')
+  const [notBefore, notAfter] = partsOf(validity!).map(timeOf)
+  const extensions = extensionsIn(contentOf(tagged!, 0xa3))
+  const publicKey = publicKeyOfSpki(spki!)
   const fault = publicKeyFault(publicKey)
   if (fault !== undefined) refuse(`its key is not ${fault}`)
-  const name = parsed.subjectName.getField('CN')[0] ?? ''
-  if (!isName(name)) refuse(`'${name}' is no name`)
-  const role = roleOf(parsed)
-  if (parsed.subject !== subjectOf(name, role)) refuse(`its subject is not ${subjectOf(name, role)}`)
-  checkConstraints(parsed, role)
-  const replacedKeys = replacedKeysOf(parsed, role, toHex(publicKey))
-  const serialNumber = parsed.serialNumber
+  const name = /^CN=([^,]*)/.exec(nameOf(subject!))?.[1] ?? ''
+  const role = roleOf(extensions.get(roleExtension))
+  if (nameOf(subject!) !== subjectOf(name, role)) refuse(`its subject is not ${subjectOf(name, role)}`)
+  checkConstraints(extensions, role)
+  const replacedKeys = replacedKeysOf(extensions.get(replacedKeysExtension), role, toHex(publicKey))
+  const serialNumber = toHex(contentOf(serial!, 0x02))
   if (!/^[0-7][0-9a-f]{1,39}$/.test(serialNumber) || /^0+$/.test(serialNumber))
     refuse('its serial number is not positive, of at most 20 bytes')
   const facts = {
     fingerprint: sha256Hex(der),
     publicKey,
-    notBefore: parsed.notBefore.getTime(),
-    notAfter: parsed.notAfter.getTime(),
+    notBefore: notBefore!,
+    notAfter: notAfter!,
   }
   if (!(facts.notBefore >= 0 && facts.notBefore <= facts.notAfter)) refuse('it ends before it begins')
-  return { facts, role, name, issuer: parsed.issuer, replacedKeys, serialNumber, der }
+  return { facts, role, name, issuer: nameOf(issuer!), replacedKeys, serialNumber, der }
 }
 
-function roleOf(parsed: x509.X509Certificate): Role {
-  const found = parsed.getExtensions(roleExtension)
-  const value = found.length === 1 ? new Uint8Array(found[0]!.value) : undefined
+function roleOf(value: Uint8Array | undefined): Role {
   const role = (Object.keys(roles) as Role[]).find(known => value && bytesEqual(value, roleValue(known)))
   return role ?? refuse(`no role in the extension ${roleExtension}`)
 }
 
-function replacedKeysOf(parsed: x509.X509Certificate, role: Role, publicKey: string): string[] {
-  const extension = parsed.getExtension(replacedKeysExtension)
-  if (!extension) return []
-  const value = new Uint8Array(extension.value)
+function replacedKeysOf(value: Uint8Array | undefined, role: Role, publicKey: string): string[] {
+  if (!value) return []
   const { start, end } = derElement(value, 0, 0x04)
   const keys = toHex(value.subarray(start, end)).match(/.{64}/g) ?? []
   const isWhole = end === value.length && keys.length * 32 === end - start
@@ -294,36 +193,56 @@ function replacedKeysOf(parsed: x509.X509Certificate, role: Role, publicKey: str
   return keys
 }
 
-const knownExtensions = new Set([
-  '2.5.29.19',
-  '2.5.29.15',
-  '2.5.29.14',
-  '2.5.29.35',
-  roleExtension,
-  replacedKeysExtension,
+const basicConstraints = '2.5.29.19'
+const keyUsage = '2.5.29.15'
+
+/** By the DER content of their identifiers. */
+const knownExtensions = new Map([
+  ['551d13', basicConstraints],
+  ['551d0f', keyUsage],
+  ['551d0e', '2.5.29.14'],
+  ['551d23', '2.5.29.35'],
+  ['2b0601040181fd591101', roleExtension],
+  ['2b0601040181fd591102', replacedKeysExtension],
 ])
 
-function checkConstraints(parsed: x509.X509Certificate, role: Role): void {
-  const isRoot = role === 'authority'
-  const seen = new Set<string>()
-  for (const { type, critical } of parsed.extensions) {
-    if (seen.has(type)) refuse(`the extension ${type} stands twice`)
-    if (critical && !knownExtensions.has(type)) refuse(`the extension ${type} is critical and unknown`)
-    seen.add(type)
+/** Returns the values of extensions by identifier. */
+function extensionsIn(list: Uint8Array): Map<string, Uint8Array> {
+  const values = new Map<string, Uint8Array>()
+  for (const parts of partsOf(list).map(partsOf)) {
+    const identifier = toHex(contentOf(parts[0]!, 0x06))
+    const isFlagged = parts.length === 3 && contentOf(parts[1]!, 0x01).length === 1
+    if ((parts.length !== 2 && !isFlagged) || !/[0-7].$/.test(identifier)) refuse('an extension that cannot be read')
+    const type = knownExtensions.get(identifier) ?? `0x${identifier}`
+    if (values.has(type)) refuse(`the extension ${type} stands twice`)
+    if (isTrue(parts[1]) && !knownExtensions.has(identifier)) refuse(`the extension ${type} is critical and unknown`)
+    values.set(type, contentOf(parts.at(-1)!, 0x04))
   }
-  const constraints = parsed.getExtension(x509.BasicConstraintsExtension)
-  if (constraints?.ca !== isRoot) refuse(isRoot ? 'a root that may not issue' : `a ${role} that may issue`)
-  const usages = parsed.getExtension(x509.KeyUsagesExtension)?.usages ?? 0
-  const wanted = isRoot ? x509.KeyUsageFlags.keyCertSign : x509.KeyUsageFlags.digitalSignature
-  if ((usages & wanted) === 0) refuse(isRoot ? 'a root without keyCertSign' : 'without digitalSignature')
-  if (!isRoot && (usages & x509.KeyUsageFlags.keyCertSign) !== 0) refuse(`a ${role} with keyCertSign`)
+  return values
+}
+
+// in the first byte of a key usage (RFC 5280, 4.2.1.3)
+const digitalSignature = 0x80
+const keyCertSign = 0x04
+
+function checkConstraints(extensions: ReadonlyMap<string, Uint8Array>, role: Role): void {
+  const isRoot = role === 'authority'
+  const constraints = extensions.get(basicConstraints)
+  if (!constraints || isTrue(partsOf(constraints)[0]) !== isRoot)
+    refuse(isRoot ? 'a root that may not issue' : `a ${role} that may issue`)
+  const bits = extensions.get(keyUsage)
+  const [unused = 0, first = 0, second] = bits ? contentOf(bits, 0x03) : []
+  const usages = second === undefined ? first - (first % 2 ** unused) : first
+  if ((usages & (isRoot ? keyCertSign : digitalSignature)) === 0)
+    refuse(isRoot ? 'a root without keyCertSign' : 'without digitalSignature')
+  if (!isRoot && (usages & keyCertSign) !== 0) refuse(`a ${role} with keyCertSign`)
 }
 
 // AlgorithmIdentifier of Ed25519: the number 1.3.101.112, no parameters (RFC 8410)
 const ed25519Identifier = '300506032b6570'
 
 /** The signed bytes and the signature of a certificate: SEQUENCE { tbs, algorithm, BIT STRING }. */
-function splitCertificate(der: Uint8Array): { tbs: Uint8Array; signature: Uint8Array } {
+export function splitCertificate(der: Uint8Array): { tbs: Uint8Array; signature: Uint8Array } {
   const whole = derElement(der, 0, 0x30)
   if (whole.end !== der.length) refuse('bytes after its end')
   const tbs = derElement(der, whole.start, 0x30)
@@ -333,6 +252,23 @@ function splitCertificate(der: Uint8Array): { tbs: Uint8Array; signature: Uint8A
   if (bits.end !== whole.end || bits.end - bits.start !== signatureBytes + 1 || der[bits.start] !== 0)
     refuse('its signature is not one of Ed25519')
   return { tbs: der.subarray(whole.start, tbs.end), signature: der.subarray(bits.start + 1, bits.end) }
+}
+
+/** A BOOLEAN that is false is usually left out. */
+const isTrue = (element: Uint8Array | undefined): boolean => element?.[0] === 0x01 && element[2] !== 0
+
+function contentOf(element: Uint8Array, tag: number): Uint8Array {
+  const { start, end } = derElement(element, 0, tag)
+  if (end !== element.length) refuse('bytes after the end of a field')
+  return element.subarray(start, end)
+}
+
+/** Returns the elements of a SEQUENCE, each with its tag and length. */
+function partsOf(sequence: Uint8Array): Uint8Array[] {
+  const parts: Uint8Array[] = []
+  for (let rest = contentOf(sequence, 0x30); rest.length > 0; rest = rest.subarray(parts.at(-1)!.length))
+    parts.push(rest.subarray(0, derElement(rest, 0, rest[0]!).end))
+  return parts
 }
 
 /** Finds the content of the DER element at an offset (lengths up to 65,535, in shortest form). */

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { createRootCertificate, issueCertificate } from '../../proto/certificates.ts'
+import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
 import { limits } from '../../proto/limits.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { call } from '../shared/http.ts'

@@ -2,8 +2,9 @@
 
 import { layOutTokens } from '../../node/ledger/form.ts'
 import type { TestLedger, TestNetwork } from '../../node/testing/client.ts'
-import { type Certificate, issueCertificate, parseCertificate } from '../../proto/certificates.ts'
+import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
+import { issueCertificate } from '../../proto/issuing.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
 import { type Membership, type Role, signRecord } from '../../proto/records.ts'

@@ -4,7 +4,7 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { type Certificate, createRootCertificate, issueCertificate } from '../../proto/certificates.ts'
+import type { Certificate } from '../../proto/certificates.ts'
 import {
   createGenesis,
   defaultLimits,
@@ -15,6 +15,7 @@ import {
   genesisToJson,
 } from '../../proto/genesis.ts'
 import { type Digest, sha256Hex } from '../../proto/hash.ts'
+import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { connectLedger, networkTagOf } from '../client/client.ts'
 import type { LedgerClient } from '../client/types.ts'

@@ -3,7 +3,6 @@
 import fc from 'fast-check'
 import { expect } from 'vitest'
 import { bytesEqual, toHex } from '../bytes.ts'
-import { createRootCertificate, issueCertificate } from '../certificates.ts'
 import {
   type Ballot,
   type Block,
@@ -19,6 +18,7 @@ import { encodeFinality } from '../finality.ts'
 import { createGenesis, type Genesis, type GenesisContent, type GenesisLimits, type GenesisTiming } from '../genesis.ts'
 import { type Digest, sha256Hex, zeroDigest } from '../hash.ts'
 import { historyLeaf } from '../history.ts'
+import { createRootCertificate, issueCertificate } from '../issuing.ts'
 import { type SigningKey, signingKeyFromSeed } from '../keys.ts'
 import { merklePath, merkleRoot } from '../merkle.ts'
 import { type LedgerRecord, type RecordKind, recordKinds, unnumbered } from '../records.ts'

@@ -4,14 +4,10 @@ import * as path from 'node:path'
 import { keepIssued } from '../../cli/authority/users.ts'
 import { toMupibError } from '../../cli/shared/errors.ts'
 import { writeAtomic, writeKeyFile } from '../../cli/shared/files.ts'
-import {
-  type Certificate,
-  certificateToPem,
-  createRootCertificate,
-  issueCertificate,
-} from '../../proto/certificates.ts'
+import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createGenesis, defaultLimits, type Genesis, type GenesisTiming, genesisToJson } from '../../proto/genesis.ts'
+import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Role, TrustModel } from '../../proto/records.ts'

@@ -31,7 +31,6 @@ const everywhere: Readonly<Record<string, string>> = {
 /** Others, and modules of ours, for our sources alone. */
 const forOurs: Readonly<Record<string, string>> = {
   '@chainsafe/libp2p-noise': 'noise.ts',
-  '@peculiar/x509': 'x509.ts',
   child_process: 'child-process.ts',
   fastify: 'fastify.ts',
   fs: 'fs.ts',
