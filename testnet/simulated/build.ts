@@ -43,7 +43,6 @@ const forOurs: Readonly<Record<string, string>> = {
   'prom-client': 'prom-client.ts',
   'node/storage/level-database.ts': 'level-database.ts',
   'proto/platform.ts': 'platform.ts',
-  'proto/public-key.ts': 'public-key.ts',
   'testnet/experiments/real/disks.ts': 'disks.ts',
   'testnet/experiments/real/faults/machine.ts': 'fault-machine.ts',
   'testnet/experiments/real/store-files.ts': 'store-files.ts',
