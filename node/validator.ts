@@ -1,7 +1,9 @@
 // The validator: a replica of the ledger, its network, its clients, and what it shows of itself.
+
 import { clockOffsetMs } from '../consensus/pace.ts'
 import type { Effect } from '../consensus/types.ts'
 import { viewTimeoutMs } from '../consensus/work.ts'
+import { checkGenesisCertificates } from '../proto/certificates.ts'
 import { MupibError } from '../proto/errors.ts'
 import type { Genesis } from '../proto/genesis.ts'
 import { Clients } from './client-api/clients.ts'
@@ -47,6 +49,7 @@ export interface RunningValidator {
 export async function startValidator(configFile: string, injectedFor?: InjectedMachineFor): Promise<RunningValidator> {
   const config = readValidatorConfig(configFile)
   const genesis = readGenesis(config.genesis)
+  checkGenesisCertificates(genesis)
   const identity = readIdentity(config.key)
   const self = ownIndex(genesis, identity, config.key)
   const home = await openHome(config.store, genesis)

@@ -94,6 +94,14 @@ describe('node start refuses', () => {
     expect(failure(damaged)).toMatchObject({ exitCode: 2, code: 'bad_genesis', lines: 1 })
   })
 
+  it('a genesis that says something else than its certificates', async () => {
+    const genesis = JSON.parse(readFileSync(network.genesis, 'utf8')) as { members: { name: string }[] }
+    genesis.members[0]!.name = 'impostor'
+    writeFileSync(join(folder, 'false.json'), JSON.stringify(genesis))
+    const result = await start(configWith('false-genesis', { genesis: '../../../false.json' }))
+    expect(failure(result)).toMatchObject({ exitCode: 2, code: 'bad_genesis', lines: 1 })
+  })
+
   it("a key that is no validator's", async () => {
     const result = await start(configWith('other-key', { key: '../../authority/key.json', store: 'other-store' }))
     expect(failure(result)).toMatchObject({ exitCode: 2, code: 'bad_config', lines: 1 })
