@@ -23,15 +23,5 @@ export function parseAmount(text: string): Amount {
   return createAmount(BigInt(text))
 }
 
-/** Writes the string that `parseAmount` reads. */
-export const formatAmount = (amount: Amount): string => amount.toString()
-
-/** Adds amounts; throws `bad_input` if the sum is too large. */
-export function sumAmounts(...amounts: readonly Amount[]): Amount {
-  let sum = 0n
-  for (const amount of amounts) sum += amount
-  return createAmount(sum)
-}
-
 /** Multiplies an amount; throws `bad_input` if the result is negative or too large. */
 export const multiplyAmount = (amount: Amount, times: number | bigint): Amount => createAmount(amount * BigInt(times))

@@ -1,4 +1,5 @@
 // Cases for the rules of admission.ts (A1-A6) and execute.ts (E1-E6), and for what the authority's records do.
+
 import { describe, expect, it, vi } from 'vitest'
 import { zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
@@ -15,6 +16,8 @@ import {
   spend,
   startTime,
   tokenValue,
+  trustTerms,
+  userTrust,
   World,
 } from '../testing/ledger-state.ts'
 import { admission } from './admission.ts'
@@ -22,16 +25,7 @@ import { blockLimits, executeBlock } from './execute.ts'
 import { checkForm } from './form.ts'
 import { MapDraft } from './map-draft.ts'
 import { signerKey } from './members.ts'
-import {
-  headOf,
-  listMembers,
-  sequenceHead,
-  sequenceOfRecord,
-  sequenceOfSigner,
-  tokenHistory,
-  trustTerms,
-  userTrust,
-} from './queries.ts'
+import { headOf, listMembers, sequenceHead, sequenceOfRecord, sequenceOfSigner, tokenHistory } from './queries.ts'
 import { getRow, ledgerRow, memberRow, putRow, statePrefixes } from './rows.ts'
 
 function start() {

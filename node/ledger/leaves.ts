@@ -2,7 +2,7 @@
 // proto/verdict.ts).
 import { toHex } from '../../proto/bytes.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
-import { merklePath, merkleRoot } from '../../proto/merkle.ts'
+import { merkleRoot } from '../../proto/merkle.ts'
 import type { LedgerRecord } from '../../proto/records.ts'
 import {
   type ChannelStatus,
@@ -10,7 +10,6 @@ import {
   type Refusal,
   recordLeafHash,
   type TrustStep,
-  transactionLeafHash,
 } from '../../proto/verdict.ts'
 import type { TransactionLeaves } from './leaf-writer.ts'
 
@@ -19,13 +18,6 @@ export interface Answer {
   readonly record: Digest
   readonly leaf: Uint8Array
   readonly transactions: readonly Uint8Array[]
-}
-
-/** A leaf's position in a tree and its siblings, lowest first. */
-export interface LeafPath {
-  readonly index: number
-  readonly count: number
-  readonly path: readonly Uint8Array[]
 }
 
 /** Creates the answer to a decided channel record. */
@@ -55,18 +47,4 @@ export function answerOf(
 /** Returns the root over the leaves of a block's records, on which validators vote together with the state. */
 export function verdictRoot(answers: readonly Answer[]): Digest {
   return toHex(merkleRoot(answers.map(({ leaf }) => recordLeafHash(leaf))))
-}
-
-/** Returns the path from a record's leaf to the block's verdict root. */
-export function recordPath(answers: readonly Answer[], index: number): LeafPath {
-  const path = merklePath(
-    answers.map(({ leaf }) => recordLeafHash(leaf)),
-    index,
-  )
-  return { index, count: answers.length, path }
-}
-
-/** Returns the path from a payment's leaf to its record's root. */
-export function transactionPath({ transactions }: Answer, index: number): LeafPath {
-  return { index, count: transactions.length, path: merklePath(transactions.map(transactionLeafHash), index) }
 }

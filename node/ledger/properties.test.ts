@@ -5,8 +5,16 @@ import { expect, it } from 'vitest'
 import type { SignedRecord, TokenBlock } from '../../proto/records.ts'
 import { verifyPayload } from '../../proto/token.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
-import { alter, type HeldToken, keyOf, type Spending, spend, startTime, World } from '../testing/ledger-state.ts'
-import { userTrust } from './queries.ts'
+import {
+  alter,
+  type HeldToken,
+  keyOf,
+  type Spending,
+  spend,
+  startTime,
+  userTrust,
+  World,
+} from '../testing/ledger-state.ts'
 import { statePrefixes } from './rows.ts'
 
 const tokensEach = 10

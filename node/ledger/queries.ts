@@ -3,7 +3,7 @@
 import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import type { RecordKind, Role, SignedRecord, TrustTerms } from '../../proto/records.ts'
+import type { RecordKind, Role, SignedRecord } from '../../proto/records.ts'
 import { sequenceOf, signingRoles } from './admission.ts'
 import { authorityMember } from './members.ts'
 import { OpenPublication } from './publications.ts'
@@ -21,10 +21,7 @@ import {
   type SignedUse,
   segmentTokens,
   sequenceRow,
-  termsRow,
-  type UserRow,
   useAt,
-  userRow,
 } from './rows.ts'
 import type { StateReader } from './state.ts'
 
@@ -140,15 +137,4 @@ export function sequenceHead(
   if (member === undefined || role === undefined || !roles.includes(role)) return undefined
   if ((kind === 'tokenBlock') !== (user !== undefined)) return undefined
   return headOf(state, { kind, member, part: user })
-}
-
-/** Returns a user's number of token blocks and γ, over all auditors. */
-export function userTrust(state: StateReader, user: Uint8Array): Pick<UserRow, 'blocks' | 'gamma'> {
-  return getRow(state, userRow, user) ?? { blocks: 0, gamma: 0 }
-}
-
-/** Returns the terms fixed by an auditor's first block for a user. */
-export function trustTerms(state: StateReader, auditor: string, user: Uint8Array): TrustTerms | undefined {
-  const member = getRow(state, nameRow, auditor)
-  return member === undefined ? undefined : getRow(state, termsRow, member, user)
 }

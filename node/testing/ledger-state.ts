@@ -1,5 +1,6 @@
 // A small world for the ledger's tests and benchmark: a bank, two auditors and users with fixed keys, and builders of
 // their records.
+
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import type { ChannelTerms } from '../../proto/channel/terms.ts'
@@ -18,6 +19,7 @@ import {
   type SignedRecord,
   signRecord,
   type TokenBlock,
+  type TrustTerms,
 } from '../../proto/records.ts'
 import { createTestChannel, type TestChannel } from '../../proto/testing/channel.ts'
 import {
@@ -39,6 +41,8 @@ import { type BlockLimits, blockLimits, type Executed, executeBlock } from '../l
 import { type LooseToken, layOutTokens } from '../ledger/form.ts'
 import { MapDraft } from '../ledger/map-draft.ts'
 import { initialState } from '../ledger/members.ts'
+import { getRow, nameRow, termsRow, type UserRow, userRow } from '../ledger/rows.ts'
+import type { StateReader } from '../ledger/state.ts'
 
 export const network: Digest = digestOf('genesis', Buffer.from('a network for tests'))
 const networkBytes = Buffer.from(network, 'hex')
@@ -329,4 +333,15 @@ export function inShort(verdict: TransactionVerdict | undefined): string[] {
   return (verdict?.tokens ?? []).map(({ verdict, reason, use, charged }) =>
     [verdict, reason, use, ...(charged ? ['charged'] : [])].join(' '),
   )
+}
+
+/** Returns a user's number of token blocks and γ, over all auditors. */
+export function userTrust(state: StateReader, user: Uint8Array): Pick<UserRow, 'blocks' | 'gamma'> {
+  return getRow(state, userRow, user) ?? { blocks: 0, gamma: 0 }
+}
+
+/** Returns the terms fixed by an auditor's first block for a user. */
+export function trustTerms(state: StateReader, auditor: string, user: Uint8Array): TrustTerms | undefined {
+  const member = getRow(state, nameRow, auditor)
+  return member === undefined ? undefined : getRow(state, termsRow, member, user)
 }
