@@ -1,5 +1,7 @@
 // How much one key can add to the disks. An honest client that has spent its budget waits, and continues by itself.
-import { expect, it, onTestFinished } from 'vitest'
+
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { createBlock } from '../proto/chain.ts'
 import { createGenesis, defaultLimits } from '../proto/genesis.ts'
 import { zeroDigest } from '../proto/hash.ts'
 import { limits } from '../proto/limits.ts'
@@ -8,6 +10,7 @@ import { genesisContent } from '../proto/testing/fixtures.ts'
 import { budgetSpent, chargeBudgets } from './ledger/budget.ts'
 import { answerOf } from './ledger/leaves.ts'
 import { MapDraft } from './ledger/map-draft.ts'
+import { Admission } from './mempool/admission.ts'
 import { TestLedger } from './testing/ledger.ts'
 import { dayMs, keyOf, TestNetwork, tokenValue } from './testing/network.ts'
 import { Hand } from './testing/records.ts'
@@ -82,3 +85,21 @@ it('a client whose record spends its budget has the next one decided as soon as 
   expect(waitedMs).toBeGreaterThan(refillMs)
   expect(waitedMs).toBeLessThan(10 * refillMs)
 })
+
+it.each([
+  [defaultLimits.clientBytesPerDay, 'take', true],
+  [defaultLimits.clientBytesPerDay, 'takeProposed', false],
+  [10 * limits.poolBytesPerClient, 'take', false],
+] as const)(
+  'with a budget of %i, %s gives a record its space for good: %s',
+  async (clientBytesPerDay, way, isLasting) => {
+    const content = await genesisContent(4)
+    const ledger = await TestLedger.open(createGenesis({ ...content, limits: { ...defaultLimits, clientBytesPerDay } }))
+    const { home, executor, mempool } = ledger
+    const ports = { write: vi.fn(), forget: vi.fn(), push: vi.fn(), blocks: vi.fn(), failed: vi.fn() }
+    const { bytes, digest } = ledger.publication(1)
+    executor.execute(createBlock(home.tip.block.header, [digest]))
+    new Admission({ ...home, executor, mempool, now: Date.now, ...ports })[way](bytes)
+    expect(ports.write.mock.calls[0]![0][0]).toMatchObject({ value: bytes, isLasting })
+  },
+)

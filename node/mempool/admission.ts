@@ -1,9 +1,11 @@
 // The one way in for records, whether from clients, gossip or fetches: each is decoded, checked and verified once,
 // stored, and then becomes work.
+
 import type { Input } from '../../consensus/types.ts'
 import type { Block } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { limits } from '../../proto/limits.ts'
 import {
   decodeHashedRecord,
   decodeRecord,
@@ -114,12 +116,17 @@ export class Admission {
       throw new MupibError('rate_limited', 'too many records of this client wait to be decided', {
         hint: 'wait for verdicts before submitting more',
       })
-    // Records are given up once their budget is spent. This way, leaving unused space behind costs half a budget.
-    const isLasting = !isProposedOnly && executor.final.budgetSpent(signed.record.signer) < 0.5
+    const isLasting = !isProposedOnly && this.#hasAmpleBudget(signed.record.signer)
     this.#ports.write(heldRecordOperations(digest, signed.bytes, isProposedOnly, isLasting))
     if (!isProposedOnly) this.#admit(signed)
     this.#ports.push(...executor.recordArrived(signed))
     return 'held'
+  }
+
+  /** A quota of records is given up when their budget is spent. That must waste little beside what was paid for. */
+  #hasAmpleBudget(client: Digest): boolean {
+    const { final, most } = this.#ports.executor
+    return (1 - final.budgetSpent(client)) * most.budget.clientBytesPerDay > 16 * limits.poolBytesPerClient
   }
 
   /** No leader could propose a record of a client that has spent its budget (E8). */

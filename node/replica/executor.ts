@@ -211,6 +211,11 @@ export class Executor {
     return this.#options.mempool.get(digest) !== undefined || this.#options.chain.isDecided(digest)
   }
 
+  /** Returns whether the record is on disk. */
+  isStored(digest: Digest): boolean {
+    return this.#options.chain.recordBytes(digest) !== undefined
+  }
+
   /** Returns a pending record; its signature was verified. */
   held(digest: Digest): SignedRecord | undefined {
     return this.#options.mempool.get(digest)?.signed

@@ -341,8 +341,7 @@ class LevelStore implements LevelDatabase {
   close(): Promise<void> {
     this.#closed ??= (async () => {
       await this.#writing
-      await this.#values.close()
-      await this.#level.close()
+      await this.#values.close().finally(() => this.#level.close())
       this.#onClose()
     })()
     return this.#closed

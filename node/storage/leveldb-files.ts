@@ -1,11 +1,13 @@
 // Verifies the files of a LevelDB folder without opening it: CURRENT, MANIFEST, live logs, live tables (LevelDB
 // db/version_edit.cc, table/format.cc). LevelDB verifies only part of this when it opens a store, and nothing when it
 // reads.
+
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { corruptFile } from './errors.ts'
 import { LogDamage, scanLog } from './leveldb-log.ts'
 import { verifyTable } from './leveldb-table.ts'
+import { valueLogName } from './value-log.ts'
 import { VarintReader } from './varint.ts'
 
 /** What was verified. */
@@ -32,7 +34,7 @@ export async function storeFolderState(location: string): Promise<'missing' | 'e
   if (names === undefined) return 'missing'
   if (names.includes('CURRENT')) return 'store'
   // A crash while a store is created leaves at most a MANIFEST. Anything more means that CURRENT was lost.
-  const data = names.find(name => /^\d+\.(log|ldb|sst)$/.test(name))
+  const data = names.find(name => /^\d+\.(log|ldb|sst)$/.test(name) || name === valueLogName)
   if (data !== undefined) throw corruptFile('CURRENT', 0, `the file is missing, but ${data} is there`)
   return 'empty'
 }

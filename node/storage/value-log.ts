@@ -16,6 +16,8 @@ import { corruptFile } from './errors.ts'
 export const valueLogName = 'VALUES'
 export const pointerBytes = 14
 const trailerBytes = 8
+/** Far above any batch. A damaged length must not make us read gigabytes. */
+const chunkBytesMax = 2 ** 30
 
 export class ValueLog {
   readonly #folder: string
@@ -66,7 +68,8 @@ export class ValueLog {
   }
 
   #bytesAt(offset: number, length: number): Buffer {
-    if (!this.#file || offset < 0) throw corruptFile(valueLogName, 0, 'a value lies outside the file')
+    if (!this.#file || offset < 0 || length > chunkBytesMax)
+      throw corruptFile(valueLogName, 0, 'a value lies outside the file')
     const bytes = Buffer.allocUnsafeSlow(length)
     if (readSync(this.#file.fd, bytes, 0, length, offset) < length)
       throw corruptFile(valueLogName, offset, 'the file ends early')

@@ -172,8 +172,9 @@ export class BlockSync {
       for (const signed of records) {
         const held = executor.held(signed.digest)
         if (!held) this.#checkRecord(signed, block)
-        // Includes records that the mempool holds: they may not be on disk yet, and a final block must not be stored
+        // Records that the mempool holds may not be on disk yet, and a final block must not be stored
         // without its records.
+        if (held && executor.isStored(signed.digest)) continue
         operations.push({ type: 'put', key: recordKey(signed.digest), value: (held ?? signed).bytes, isLasting: true })
       }
       final.push(executor.follow(block, records, certified))
