@@ -15,6 +15,8 @@ function falseChain(honest: Chain, random: Random): Chain {
     const at = random.below(blocks.length + 1)
     return { ...honest, blocks: blocks.map((final, index) => (index === at ? change(final) : final)) }
   }
+  // Only what the asker has already shows this lie, so it needs the most attempts.
+  if (blocks.length > 1 && random.chance(0.5)) return { ...honest, blocks: blocks.slice(1) }
   switch (random.below(5)) {
     case 0:
       return changed(final => ({ ...final, outcome: random.digest() }))
@@ -27,7 +29,7 @@ function falseChain(honest: Chain, random: Random): Chain {
       return changed(({ block, outcome }) => ({ block: { ...block, records: [] }, outcome }))
     case 3:
       // genuine blocks under a genuine certificate, but not all of them
-      return { ...honest, blocks: blocks.length % 2 === 0 ? blocks.slice(0, -1) : blocks.slice(1) }
+      return { ...honest, blocks: blocks.slice(0, -1) }
     default:
       return { ...honest, blocks: [], certificate: undefined }
   }

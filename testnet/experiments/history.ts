@@ -206,7 +206,15 @@ export type Seen =
       readonly answer: string | undefined
     }
   /** With nothing left to decide, a node went through so many views in so many milliseconds. */
-  | { readonly type: 'rest'; readonly node: string; readonly views: number; readonly ms: number }
+  | {
+      readonly type: 'rest'
+      readonly node: string
+      readonly views: number
+      readonly ms: number
+      readonly pending: number
+    }
+  /** A token block of a flood was submitted. */
+  | { readonly type: 'flooded'; readonly record: string; readonly user: string; readonly number: number }
   /** What a client was given for a record, under a certificate that it verified. */
   | { readonly type: 'acknowledged'; readonly client: string; readonly record: string; readonly answer: string }
   /** A till or an auditor that died is about to start again: so many payments of users were looked up in its store, and this is not there. */

@@ -95,10 +95,10 @@ const actions = {
   // parties
   flood: z.strictObject({
     by: z.enum(['auditor', 'user', 'validator', 'stranger']),
-    what: z.enum(['records', 'garbage', 'requests', 'connections']).default('records'),
+    what: z.enum(['records', 'forgeries', 'claims', 'garbage', 'requests', 'connections']).default('records'),
     perSecond: z.number().int().min(1).default(200),
   }),
-  revoke: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank']) }),
+  revoke: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank', 'flooder']) }),
   /** Another certificate for the same key, with which the member is started again. */
   renew: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank']) }),
 } as const

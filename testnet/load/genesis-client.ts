@@ -6,7 +6,7 @@ import { readGenesis, readIdentity } from '../../node/config.ts'
 import { assert } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
+import type { SigningKey } from '../../proto/keys.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 
 export interface GenesisClient {
@@ -24,14 +24,22 @@ export function certificateOf(files: NetworkFiles, name: string): Digest {
   return member.certificate.fingerprint
 }
 
+/** Reads what a client signs with. */
+export function genesisSigner(
+  files: NetworkFiles,
+  name: string,
+): Pick<GenesisClient, 'key' | 'heading'> & { readonly seed: Uint8Array } {
+  const { seed, key } = readIdentity(path.join(files.clientsFolder, name, 'key.json'))
+  const network = genesisHash(readGenesis(files.genesisFile))
+  return { seed, key, heading: { network, signer: certificateOf(files, name) } }
+}
+
 /** Connects a client to the validators of the peers file. */
 export async function openGenesisClient(
   files: NetworkFiles,
   name: string,
   peersFile: string = files.peersFile,
 ): Promise<GenesisClient> {
-  const genesis = readGenesis(files.genesisFile)
-  const { seed } = readIdentity(path.join(files.clientsFolder, name, 'key.json'))
-  const heading = { network: genesisHash(genesis), signer: certificateOf(files, name) }
-  return { name, heading, key: signingKeyFromSeed(seed), ledger: await connectLedger({ genesis, seed, peersFile }) }
+  const { seed, ...signer } = genesisSigner(files, name)
+  return { name, ...signer, ledger: await connectLedger({ genesis: readGenesis(files.genesisFile), seed, peersFile }) }
 }

@@ -41,7 +41,7 @@ export function drawExperiment(seed: number): Manifest {
   const parties = [...services, 'vendor-1', kind.hasChannels ? 'till' : 'vendor-1']
   const faultsMs = kind.isSlow ? slowMs : random.between(1_000, 2_500)
   const named = { validators, services, parties, faultsMs }
-  return manifestSchema.parse({
+  const drawn = {
     name: `schedule-${seed}`,
     title: `Schedule ${seed}`,
     network: {
@@ -54,7 +54,34 @@ export function drawExperiment(seed: number): Manifest {
     load: { ...drawLoad(random, kind), ...(kind.hasChannels ? { channels: drawChannels(random) } : {}) },
     phases: { warmUp: '500ms', faults: asText(faultsMs), settle: '300ms', rest: '3s' },
     faults: kind.isSlow ? [] : drawFaults(random, named, isLying ? [] : heavy),
-  })
+  }
+  const attack = kind.isSlow ? [] : drawAttack(random, named, kind, drawn.network.byzantine)
+  // this attack is on processors, and takes long to simulate
+  if (!kind.isSlow && !('kilobytesPerSecond' in drawn.network) && random.chance(0.02)) {
+    const faults = [{ for: '1s', flood: { by: 'auditor', what: 'forgeries', perSecond: 8 } }]
+    // validators give a quarter of their time to these four seconds of checks
+    const long = { phases: { ...drawn.phases, faults: '24s' }, load: { ...drawn.load, rate: 4 } }
+    return manifestSchema.parse({ ...drawn, ...long, network: { ...drawn.network, processors: count + 1 }, faults })
+  }
+  return manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
+}
+
+/** What attackers do through all other faults. */
+function drawAttack(
+  random: Random,
+  { validators, faultsMs }: Named,
+  { hasChannels }: Kind,
+  liars: Readonly<Record<string, AdversaryName>>,
+): object[] {
+  // a lying peer needs somebody who falls behind
+  if (Object.values(liars).includes('lying-peer')) {
+    const nodes = [random.pick(validators.filter(name => !(name in liars)))]
+    return [{ for: '300ms', every: '600ms', killAtBoundary: { nodes } }]
+  }
+  if (random.chance(0.75)) return []
+  if (hasChannels) return [{ flood: { by: 'auditor', what: 'claims', perSecond: 10 } }]
+  const revoked = random.chance(0.3) ? [{ at: asText(faultsMs >> 1), revoke: { member: 'flooder' } }] : []
+  return [{ flood: { by: 'auditor', perSecond: 60 } }, ...revoked]
 }
 
 /** Whoever lies to those that catch up needs somebody that does, so there are more of them. */

@@ -4,6 +4,7 @@ import { recoveryOf } from '../experiments/checkers/healing.ts'
 import { check } from '../experiments/checkers/index.ts'
 import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt } from '../experiments/checkers/inquiry.ts'
 import type { Checker, Finding, Run } from '../experiments/history.ts'
+import { floodClient } from '../load/flood-records.ts'
 import { thiefClient } from '../load/thief.ts'
 
 /** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
@@ -11,7 +12,7 @@ const numbersOnce: Checker = run => {
   const inquiry = new Inquiry('I7', 'no bank or auditor signs two records under one number')
   for (const { signer, kind, number, refusal, digest } of eventsOf(run, 'record')) {
     inquiry.checked += 1
-    if (refusal === 'number_used')
+    if (refusal === 'number_used' && signer !== floodClient)
       inquiry.broken(`${signer} signed ${kind} ${number} once more: ${brief(digest)} was refused for it`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'record'))
@@ -63,7 +64,7 @@ const exposureBounded: Checker = run => {
     const bound = ofAuditor.at(-2) ?? status.w0
     inquiry.checked += 1
     const delivered = tokens - pending
-    if (delivered > 0 && delivered >= bound && signer !== thiefClient)
+    if (delivered > 0 && delivered >= bound && signer !== thiefClient && signer !== floodClient)
       inquiry.broken(
         `block ${number} of ${signer} for ${brief(user)} holds ${delivered} delivered tokens, W was ${bound}`,
       )
@@ -122,7 +123,9 @@ const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'w
 /** I9: with everybody back, nothing stays open. Whose certificate was revoked may leave something. */
 const allFinished: Checker = run => {
   const inquiry = new Inquiry('I9', 'what was begun comes to its end')
-  const isRevoked = [...eventsOf(run, 'fault')].some(({ action }) => action === 'revoke')
+  const isRevoked = [...eventsOf(run, 'fault')].some(
+    ({ action, nodes }) => action === 'revoke' && !nodes.includes(floodClient),
+  )
   if (isRevoked) return inquiry.finding()
   inquiry.checked = 1
   for (const { what } of eventsOf(run, 'unfinished')) inquiry.broken(what)
@@ -247,6 +250,58 @@ const restsInTheEnd: Checker = run => {
   return inquiry.finding()
 }
 
+/** Counts the blocks of floods that lack a predecessor in the end. A dead certificate gets refusals even for those. */
+function orphansIn(run: Run): number {
+  const asked = [...eventsOf(run, 'fault')].filter(({ action, edge }) => action === 'revoke' && edge === 'begins')
+  const revoked = [...eventsOf(run, 'record')].filter(({ kind, refusal }) => kind === 'revocation' && !refusal)
+  if (revoked.length === asked.length && asked.some(({ nodes }) => nodes.includes(floodClient))) return 0
+  const answered = new Map([...eventsOf(run, 'record')].map(event => [event.digest, event]))
+  const heads = new Map<string, number>()
+  for (const { block, signer, number, refusal } of answered.values())
+    if (block && signer === floodClient && refusal === undefined) heads.set(block.user, number)
+  return [...eventsOf(run, 'flooded')].filter(
+    ({ record, user, number }) => !answered.has(record) && number > (heads.get(user) ?? 0) + 1,
+  ).length
+}
+
+/** I12: at rest, all validators hold the same pending records, and only such as cannot be decided. */
+const onlyOrphansWait: Checker = run => {
+  const inquiry = new Inquiry('I12', 'at rest only records without a predecessor are pending, and at every validator')
+  const orphans = orphansIn(run)
+  const rests = [...eventsOf(run, 'rest')]
+  const most = Math.max(...rests.map(({ pending }) => pending))
+  for (const { node, pending } of rests) {
+    inquiry.checked += 1
+    if (pending > orphans) inquiry.broken(`${node} holds ${pending} records, where ${orphans} lack a predecessor`)
+    else if (pending < most) inquiry.broken(`${node} holds ${pending} records, and another ${most}`)
+  }
+  return inquiry.finding()
+}
+
+/** I9: schedules with expensive records have no other faults. */
+const forgeriesDelayNobody: Checker = run => {
+  const inquiry = new Inquiry('I9', "one client's expensive records do not cost others a view timeout")
+  const isFlooded = [...eventsOf(run, 'fault')].some(({ text }) => text.includes('forgeries'))
+  if (!isFlooded || run.adversaries.length > 0) return inquiry.finding()
+  for (const { record, latencyMs } of eventsOf(run, 'verdict')) {
+    inquiry.checked += 1
+    if (latencyMs > run.timeoutMs) inquiry.broken(`the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms`)
+  }
+  return inquiry.finding()
+}
+
+/** I12: whoever can have false claims submitted uses up what banks and auditors need for true ones. */
+const claimsChecked: Checker = run => {
+  const inquiry = new Inquiry('I12', 'no bank or auditor submits a claim that proves nothing')
+  for (const { kind, signer, refusal = '' } of eventsOf(run, 'record')) {
+    if (kind !== 'channelClose') continue
+    inquiry.checked += 1
+    if (['bad_signature', 'bad_proof', 'too_many'].includes(refusal))
+      inquiry.broken(`${signer} submits a claim: ${refusal}`)
+  }
+  return inquiry.finding()
+}
+
 /** I6: auditors have their time to redeem spent tokens before the bank keeps what is left. */
 const keptInTime: Checker = run => {
   const inquiry = new Inquiry('I6', 'the bank keeps the money of unspent tokens when auditors have had their time')
@@ -273,6 +328,8 @@ const startsAgain: Checker = run => {
   )
   for (const { node, state, code } of eventsOf(run, 'life')) {
     if (state === 'starts') inquiry.checked += 1
+    if (state === 'suspended' && !harmed.has(node) && !run.adversaries.includes(node))
+      inquiry.broken(`${node} lacks a vote that it has sent`)
     const isEnd = state === 'refuses' || state === 'ends'
     if (isEnd && storeCodes.includes(code) && !harmed.has(node)) inquiry.broken(`${node} ${state}: ${code}`)
   }
@@ -291,6 +348,9 @@ const checkers = [
   windowsKept,
   decidedSoon,
   restsInTheEnd,
+  onlyOrphansWait,
+  claimsChecked,
+  forgeriesDelayNobody,
   keptInTime,
   allFinished,
   startsAgain,

@@ -1,12 +1,25 @@
 // What computing costs in simulated worlds whose processors are counted.
+import type { domains } from '../../proto/hash.ts'
 import { currentLife } from './scheduler.ts'
 
 /**
  * Milliseconds of a processor for a packet that is received or sent, with all that a process does because of it, signatures included. Those
  * are not counted one by one: what is kept from an earlier run in the same process would make the next one faster.
  */
-const costsMs = { packet: 0.12, kilobyte: 0.06 } as const
+const costsMs = { packet: 0.12, kilobyte: 0.06, check: 0.12 } as const
 
 /** Charges the process that runs for a packet. */
 export const chargePacket = (bytes: number): void =>
   currentLife()?.work(costsMs.packet + (bytes / 1_000) * costsMs.kilobyte)
+
+// Spelled out, because proto/hash.ts builds on the module that calls this one.
+const insideRecords = (
+  ['mupib/1/token-signature', 'mupib/1/payload-signature'] satisfies (typeof domains)[keyof typeof domains][]
+).map(tag => Buffer.from(tag))
+
+/** Charges a validator for checking a token's or a holder's signature. Honest load causes next to none, so packets do not cover them. */
+export function chargeCheck(message: Uint8Array): void {
+  const life = currentLife()
+  const isInside = insideRecords.some(tag => tag.every((byte, at) => message[at] === byte))
+  if (isInside && life?.party.name.startsWith('validators/')) life.work(costsMs.check)
+}

@@ -102,14 +102,13 @@ async function watchRest(run: RealRun, signal: AbortSignal): Promise<void> {
   const { field, recorder, manifest } = run
   const { rest: ms } = manifest.phases
   if (ms === undefined) return
-  const views = (): Promise<(number | undefined)[]> =>
-    Promise.all(honestOf(run).map(async name => (await field.status(name))?.view))
-  const before = await views()
+  const statuses = () => Promise.all(honestOf(run).map(name => field.status(name)))
+  const before = await statuses()
   await pause(ms, signal)
-  const after = await views()
+  const after = await statuses()
   for (const [at, node] of honestOf(run).entries()) {
     const [from, to] = [before[at], after[at]]
-    if (from !== undefined && to !== undefined) recorder.see({ type: 'rest', node, views: to - from, ms })
+    if (from && to) recorder.see({ type: 'rest', node, views: to.view - from.view, ms, pending: to.pendingRecords })
   }
 }
 
@@ -230,7 +229,9 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
   const { redemptionMs } = openBankHome(field.files.dir).own
   for (const name of field.parties.filter(party => !adversaries.includes(party))) {
     for (const line of jsonLines(field.actor(name).logFile)) {
-      const { level, msg, event, finding, payload, publication, time, err, error } = line as {
+      const { level, msg, event, finding, payload, publication, time, err, error, leader, reason } = line as {
+        leader?: string
+        reason?: string
         level?: number
         msg?: string
         event?: string
@@ -246,6 +247,9 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
         recorder.see({ type: 'finding', auditor: name, kind: finding, payment: payload })
       if (event === 'expired' && publication !== undefined && time !== undefined)
         recorder.see({ type: 'kept', publication, time: Date.parse(time), redemptionMs })
+      // its clock may have jumped
+      if (event === 'proposal_rejected' && leader === name && !reason?.startsWith('its time'))
+        recorder.see({ type: 'bug', node: name, text: `its own proposal is invalid: ${reason}` })
       const isBug =
         event === 'bug' ||
         neverBetweenHonest.has(event) ||

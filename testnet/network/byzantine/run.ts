@@ -1,4 +1,5 @@
 // A validator that misbehaves on purpose, as a process: an adversary around the core of a real node.
+
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { startNode } from '../../../cli/node/start.ts'
@@ -6,7 +7,9 @@ import { adversaries, isAdversaryName } from '../../../consensus/adversaries/ind
 import type { Wrap } from '../../../consensus/adversaries/wrap.ts'
 import { readGenesis, readValidatorConfig } from '../../../node/config.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { beginFileIn } from '../folders.ts'
+import { FloodRecords, floodClient } from '../../load/flood-records.ts'
+import { beginFileIn, openNetwork } from '../folders.ts'
+import { colluding } from './colluding.ts'
 import { type AdversaryOptions, beginningLater, customAdversary } from './custom.ts'
 import { injectedOf } from './injected.ts'
 
@@ -29,15 +32,19 @@ export async function runByzantine(
   { adversary, options, later, seed, accomplices }: ByzantineOptions,
   progress: (line: string) => void,
 ): Promise<void> {
-  const { validators } = readGenesis(readValidatorConfig(configFile).genesis)
+  const { validators, members } = readGenesis(readValidatorConfig(configFile).genesis)
   const indices = accomplices.map(name => {
     const index = validators.findIndex(validator => validator.name === name)
     if (index < 0) throw new MupibError('usage', `no validator is called ${name}`)
     return index
   })
-  const wrap: Wrap = isAdversaryName(adversary)
+  let wrap: Wrap = isAdversaryName(adversary)
     ? adversaries[adversary]
     : customAdversary(fs.readFileSync(adversary, 'utf8'), options)
+  if (adversary === 'invalid-proposer' && members.some(({ name }) => name === floodClient)) {
+    const records = new FloodRecords(openNetwork(path.resolve(configFile, '../../..')))
+    wrap = colluding(wrap, () => records.orphan())
+  }
   const beginFile = beginFileIn(path.dirname(configFile))
   let hasBegun = !later
   const begins = (): boolean => {

@@ -2,6 +2,7 @@
 import { bug, bugInLoss, bugInLossOf, change, type PlantedBug } from './change.ts'
 
 const selection = 'node/mempool/selection.ts'
+const memo = 'node/ledger/signature-memo.ts'
 const fetcher = 'node/sync/fetcher.ts'
 
 export const formerBugs: readonly PlantedBug[] = [
@@ -36,6 +37,26 @@ export const formerBugs: readonly PlantedBug[] = [
       'const patience = { silenceMs, timeoutMs: silenceMs * 2 ** slowness }',
       'if (slowness > 0 && BUG) slowness = 0\n        const patience = { silenceMs, timeoutMs: silenceMs * 2 ** slowness }',
     ),
+  ),
+  bug(
+    'checks-not-counted',
+    'blocks are limited by their tokens, however many signatures those make validators check',
+    change(memo, 'return this.#count > this.#most', 'return this.#count > this.#most && !BUG'),
+    change(memo, 'const cost = { checks', 'const cost = this.#checks > 64 && BUG ? { checks: 0, open: [] } : { checks'),
+  ),
+  bug(
+    'proposed-records-kept',
+    'records that only a proposal brought stay when it loses, beyond any quota',
+    change(
+      'node/mempool/admission.ts',
+      '    mempool.remove(lost)',
+      '    if (lost.length > 0 && BUG) return\n    mempool.remove(lost)',
+    ),
+  ),
+  bug(
+    'claims-relayed-unchecked',
+    'banks and auditors submit whatever claim anybody hands them',
+    change('cli/channel/escrow/book.ts', 'if (refusal) throw refusedError', 'if (refusal && !BUG) throw refusedError'),
   ),
   bug(
     'announced-after-stop',

@@ -88,7 +88,7 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'fetch-pinned': [23, 'I9'],
   'records-not-announced': [4, 'I9'],
   'certificates-unverified': [1, 'I7'],
-  'catch-up-unverified': [78, 'bug'],
+  'catch-up-unverified': [22, 'bug'],
 }
 
 describe('planted bugs are found', () => {

@@ -1,5 +1,7 @@
 // node:crypto and the global `crypto` of the simulated build: what is random follows from the seed, for each process apart.
+
 import * as real from 'node:crypto'
+import { chargeCheck } from '../costs.ts'
 import { currentRandom, currentScheduler } from '../scheduler.ts'
 
 export * from 'node:crypto'
@@ -97,6 +99,7 @@ export function sign(algorithm: null, message: Uint8Array, key: real.KeyObject):
 }
 
 export function verify(algorithm: null, message: Uint8Array, key: real.KeyObject, signature: Uint8Array): boolean {
+  chargeCheck(message)
   if (!currentScheduler()?.signsWithHashes) return real.verify(algorithm, message, key, signature)
   return hashedSignature(message, key).equals(signature)
 }

@@ -4,21 +4,16 @@ import * as fs from 'node:fs'
 import * as net from 'node:net'
 import { renew as renewCertificate, revoke as revokeCertificate } from '../../../../cli/authority/authority.ts'
 import { exchange } from '../../../../cli/shared/exchange.ts'
-import { paymentDigest } from '../../../../cli/shared/payment.ts'
-import { layOutTokens } from '../../../../node/ledger/form.ts'
-import { bytesOfHex } from '../../../../proto/bytes.ts'
+import { toHex } from '../../../../proto/bytes.ts'
 import { assert, MupibError } from '../../../../proto/errors.ts'
 import { type Digest, zeroDigest } from '../../../../proto/hash.ts'
-import { randomSeed, type SigningKey, signingKeyFromSeed } from '../../../../proto/keys.ts'
-import { type SignedRecord, signRecord, type TokenBlock } from '../../../../proto/records.ts'
-import { groupDigest, signPayload, signToken } from '../../../../proto/token.ts'
-import { certificateOf, openGenesisClient } from '../../../load/genesis-client.ts'
+import { type SignedRecord, signRecord, unnumbered } from '../../../../proto/records.ts'
+import { type FloodBlock, FloodRecords, floodClient } from '../../../load/flood-records.ts'
+import { openGenesisClient } from '../../../load/genesis-client.ts'
 import { pause } from '../../../shared/waiting.ts'
 import type { Field } from '../field.ts'
 import { type Begin, type FaultContext, nothingToEnd, Skipped } from './fault.ts'
 
-/** Name of the auditor in genesis in whose name the ledger is flooded. */
-export const floodClient = 'flooder'
 /** Times a second that a flood is fed, and what of it may be under way at once. */
 const feedEveryMs = 50
 const underWayMax = 2_000
@@ -29,62 +24,50 @@ interface Flood {
   close(): Promise<void>
 }
 
-const dayMs = 86_400_000
-
 const junk = (bytes: number): Uint8Array => Uint8Array.from({ length: bytes }, (_, at) => (at * 131) & 0xff)
 
-type Head = Pick<TokenBlock, 'network' | 'signer' | 'number' | 'previous'>
-
-/** A block of one token that no bank ever published: well formed and signed, it has to be ordered and answered. */
-function hollowBlock(head: Head, bank: Digest, holder: SigningKey): TokenBlock {
-  const now = Date.now()
-  const times = { issuedAt: now, payBy: now + dayMs, expiry: now + 2 * dayMs }
-  const group = { bank, publication: head.number, value: 1n, ...times, holder: holder.publicKey }
-  const index = 0
-  const signature = signToken(groupDigest(bytesOfHex(head.network), group), index, holder)
-  const payment = { auditor: floodClient, time: now, information: zeroDigest, tokens: [{ group, index, signature }] }
-  const { groups, transactions } = layOutTokens([
-    { ...payment, signature: signPayload(paymentDigest(head.network, payment), holder) },
-  ])
-  const terms = head.number === 1 ? ({ w0: 1, model: 'neutral', rounding: 'floor' } as const) : undefined
-  return { kind: 'tokenBlock', ...head, user: holder.publicKey, pending: true, terms, groups, transactions }
-}
-
-/**
- * The blocks of one user by number, each after the one before or, where that is given, after another: of the two with number 2 one is refused,
- * and with it what follows. The last one waits for ever.
- */
-const sequence: readonly { readonly number: number; readonly after?: number }[] = [
-  { number: 1 },
-  { number: 2 },
-  { number: 2, after: 0 },
-  { number: 3 },
-  { number: 5 },
-]
-
-/** Records of an admitted auditor, by turns well formed about tokens that never were, and such as it may not sign; or bytes that are no record. */
-async function floodOfRecords({ field }: FaultContext, isGarbage: boolean): Promise<Flood> {
+/** Records of an admitted auditor: expensive ones; or by turns tangled ones, and such as it may not sign or bytes that are no record. */
+async function floodOfRecords({ field, random, recorder }: FaultContext, what: string): Promise<Flood> {
   const { ledger, key, heading } = await openGenesisClient(field.files, floodClient)
-  const bank = certificateOf(field.files, 'bank')
-  const waiting: SignedRecord[] = []
+  const records = new FloodRecords(field.files)
+  const waiting: FloodBlock[] = []
   const nextBlock = (): SignedRecord => {
-    if (waiting.length === 0) {
-      const holder = signingKeyFromSeed(randomSeed())
-      for (const [at, { number, after = at - 1 }] of sequence.entries()) {
-        const head = { ...heading, number, previous: waiting[after]?.digest ?? zeroDigest }
-        waiting.push(signRecord(hollowBlock(head, bank, holder), key))
-      }
-    }
-    return waiting.pop()!
+    if (waiting.length === 0) waiting.push(...(what === 'forgeries' ? [records.expensive()] : records.tangle(random)))
+    const signed = waiting.pop()!
+    recorder.see({
+      type: 'flooded',
+      record: signed.digest,
+      user: toHex(signed.record.user),
+      number: signed.record.number,
+    })
+    return signed
   }
   const record = (place: number): SignedRecord => {
-    if (place % 2 === 0) return nextBlock()
+    if (place % 2 === 0 || what === 'forgeries') return nextBlock()
     const head = { ...heading, number: 1, previous: zeroDigest }
     const reason = `flood ${place}`
     const signed = signRecord({ kind: 'revocation', ...head, certificate: heading.signer, reason }, key)
-    return isGarbage ? { ...signed, bytes: junk(signed.bytes.length) } : signed
+    return what === 'garbage' ? { ...signed, bytes: junk(signed.bytes.length) } : signed
   }
   return { send: place => ledger.submit(record(place)), close: () => ledger.close() }
+}
+
+/** An admitted auditor asks the ledger to settle every channel that it sees, whatever the time. */
+async function floodOfClaims({ files }: Field): Promise<Flood> {
+  const { ledger, key, heading } = await openGenesisClient(files, floodClient)
+  const channels: Digest[] = []
+  const follow = async (): Promise<void> => {
+    for await (const { answers } of ledger.follow(1, ['channelOpen'], new AbortController().signal))
+      channels.push(...answers.flatMap(({ verdict }) => verdict.channel?.channel ?? []))
+  }
+  // ends with the client
+  follow().catch(() => {})
+  const send = (nonce: number): Promise<unknown> => {
+    const channel = channels[nonce % channels.length] ?? zeroDigest
+    const content = { ...heading, ...unnumbered, nonce, channel }
+    return ledger.submit(signRecord({ kind: 'channelClose', ...content, claim: { form: 'settle' } }, key))
+  }
+  return { send, close: () => ledger.close() }
 }
 
 function floodOfRequests(field: Field): Flood {
@@ -136,7 +119,7 @@ function validatorAddresses(field: Field): { host: string; port: number }[] {
 async function openFlood(context: FaultContext, action: Parameters<Begin<'flood'>>[1]): Promise<Flood> {
   switch (action.by) {
     case 'auditor':
-      return floodOfRecords(context, action.what === 'garbage')
+      return action.what === 'claims' ? floodOfClaims(context.field) : floodOfRecords(context, action.what)
     case 'user':
       return floodOfRequests(context.field)
     case 'stranger':
