@@ -22,6 +22,8 @@ interface Kind {
 /** What the faults of a schedule may name. */
 interface Named {
   readonly validators: readonly string[]
+  /** One of the f validators that may lose what they have synced. */
+  readonly faulty: string
   readonly services: readonly string[]
   /** Bank, auditors, and a vendor or the till of channels. */
   readonly parties: readonly string[]
@@ -40,7 +42,7 @@ export function drawExperiment(seed: number): Manifest {
   const services = ['bank', 'auditor', ...(auditors > 1 ? ['auditor-2'] : [])]
   const parties = [...services, 'vendor-1', kind.hasChannels ? 'till' : 'vendor-1']
   const faultsMs = kind.isSlow ? slowMs : random.between(1_000, 2_500)
-  const named = { validators, services, parties, faultsMs }
+  const named = { validators, faulty: heavy[0]!, services, parties, faultsMs }
   const drawn = {
     name: `schedule-${seed}`,
     title: `Schedule ${seed}`,
@@ -76,7 +78,7 @@ function drawAttack(
   // a lying peer needs somebody who falls behind
   if (Object.values(liars).includes('lying-peer')) {
     const nodes = [random.pick(validators.filter(name => !(name in liars)))]
-    return [{ for: '300ms', every: '600ms', killAtBoundary: { nodes } }]
+    return [{ for: '300ms', every: '600ms', [random.pick(['killAtBoundary', 'isolate'])]: { nodes } }]
   }
   if (random.chance(0.75)) return []
   if (hasChannels) return [{ flood: { by: 'auditor', what: 'claims', perSecond: 10 } }]
@@ -173,7 +175,7 @@ function drawStoreFault(random: Random, { parties, faultsMs }: Named, heavy: rea
   }
 }
 
-function drawFault(random: Random, { validators, services, parties, faultsMs }: Named): object {
+function drawFault(random: Random, { validators, faulty, services, parties, faultsMs }: Named): object {
   const when = { at: asText(random.below(faultsMs)), for: asText(random.pick([60, 300, 1_000, 2_000])) }
   const node = random.pick(validators)
   const shuffled = random.shuffle(validators)
@@ -195,7 +197,7 @@ function drawFault(random: Random, { validators, services, parties, faultsMs }: 
       { killAtBoundary: { nodes: [node] } },
       { diskFull: { nodes: random.pick([party, node]) } },
       { ioError: { nodes: random.pick([party, node]) } },
-      { tornTail: { nodes: [node] } },
+      { tornTail: { nodes: [faulty] } },
       { restart: { nodes: 'validators', rolling: random.chance(0.5) } },
       { loss: { rate } },
       { delay: { by, jitter: '30ms', links: { of: [node] } } },
