@@ -14,7 +14,8 @@ export interface Damage {
 
 const forms: Readonly<Record<FileType, RegExp>> = {
   log: /^\d+\.log$/,
-  table: /^\d+\.(ldb|sst)$/,
+  // the value log holds what would otherwise be in tables
+  table: /^(\d+\.(ldb|sst)|VALUES)$/,
   manifest: /^MANIFEST-\d+$/,
   current: /^CURRENT$/,
 }
