@@ -9,6 +9,25 @@ function joinWrites<S extends MessageStream>(stream: S): S {
   return stream
 }
 
+/** What a connection of Noise 17 has beyond libp2p's interface. */
+interface Decoding {
+  readonly decoder?: { lengthDecoder?: (data: { readonly byteLength: number }) => number }
+}
+
+const cutShort = new RangeError('no length yet')
+
+/** After every read, Noise finds its buffer empty by throwing. One error will do: a stack trace is slow. */
+function throwCheaply<S extends { readonly connection: object }>(secured: S): S {
+  const { decoder } = secured.connection as Decoding
+  const decode = decoder?.lengthDecoder
+  if (decode)
+    decoder.lengthDecoder = data => {
+      if (data.byteLength < 2) throw cutShort
+      return decode(data)
+    }
+  return secured
+}
+
 /** Wraps an encrypter so that its connections write each packet at once. */
 export function withJoinedWrites<C>(
   create: (components: C) => ConnectionEncrypter,
@@ -17,8 +36,8 @@ export function withJoinedWrites<C>(
     const encrypter = create(components)
     return {
       protocol: encrypter.protocol,
-      secureInbound: (stream, options) => encrypter.secureInbound(joinWrites(stream), options),
-      secureOutbound: (stream, options) => encrypter.secureOutbound(joinWrites(stream), options),
+      secureInbound: (stream, options) => encrypter.secureInbound(joinWrites(stream), options).then(throwCheaply),
+      secureOutbound: (stream, options) => encrypter.secureOutbound(joinWrites(stream), options).then(throwCheaply),
     }
   }
 }
