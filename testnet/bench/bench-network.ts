@@ -1,6 +1,7 @@
 // The network that benchmarks run on: real validator processes in a directory of its own, and this process as bank and auditor.
-import * as path from 'node:path'
 
+import { rmSync } from 'node:fs'
+import * as path from 'node:path'
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { readGenesis, readIdentity } from '../../node/config.ts'
@@ -9,6 +10,7 @@ import { type Genesis, type GenesisMember, genesisHash } from '../../proto/genes
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { signRecord } from '../../proto/records.ts'
+import { killActor, restartActor } from '../network/control.ts'
 import type { Actor } from '../network/folders.ts'
 import { type Progress, type RunningNetwork, type UpOptions, upNetwork } from '../network/network.ts'
 import { cpuSeconds } from '../network/process-table.ts'
@@ -28,6 +30,8 @@ export interface BenchNetwork {
   publish(batches: Iterable<Uint8Array>): Promise<void>
   /** Makes at least so many users with blocks to submit: signed, their tokens published. */
   prepare(usersMin: number, blocksPerUser: number, tokensPerBlock: number, progress: Progress): Promise<PreparedUser[]>
+  /** Does something while no validator runs. Afterwards they start anew, and know nothing but the prepared tokens. */
+  startOver(meanwhile: () => Promise<unknown>): Promise<void>
   close(): Promise<void>
 }
 
@@ -38,7 +42,7 @@ export interface Measured {
 }
 
 /** Starts a stretch of the clock and of all CPU counters; the function it returns ends it. */
-export function measure({ processes }: RunningNetwork): () => Measured {
+export function measure({ processes }: Pick<RunningNetwork, 'processes'>): () => Measured {
   const cpuNow = (): Map<string, number> => {
     const { user, system } = process.cpuUsage()
     const ofNetwork = [...processes].map(([name, { run }]) => [name, cpuSeconds(run.pid) ?? 0] as const)
@@ -165,7 +169,8 @@ function benchNetwork(
   const heading = { network: genesisHash(genesis), signer: certificate.fingerprint }
   const now = Date.now()
   const terms = { value: tokenValue, issuedAt: now, payBy: now + 24 * hourMs, expiry: now + 48 * hourMs }
-  let usersMade = 0
+  const preparedHashes: Uint8Array[] = []
+  const processes = new Map(network.processes)
   let published = 0
   let previous: Digest = zeroDigest
   const publish = async (batches: Iterable<Uint8Array>): Promise<void> => {
@@ -189,18 +194,31 @@ function benchNetwork(
     genesis,
     bank,
     auditor,
-    measure: () => measure(network),
+    measure: () => measure({ processes }),
     publish,
+    async startOver(meanwhile) {
+      const { validators } = network.files
+      await Promise.all(validators.map(actor => killActor(actor)))
+      for (const { folder } of validators) rmSync(path.join(folder, 'store'), { recursive: true })
+      await meanwhile()
+      await Promise.all(
+        validators.map(async actor => processes.set(actor.name, await restartActor(actor, undefined, signal))),
+      )
+      await Promise.all([bank, auditor].map(client => client.ready(validators.length)))
+      published = 0
+      previous = zeroDigest
+      await publish(preparedHashes)
+    },
     async prepare(usersMin, blocksPerUser, tokensPerBlock, progress) {
       const { users, blocks } = spreadBlocks(usersMin, blocksPerUser, tokensPerBlock)
-      const made = { first: usersMade, count: users, publication: published + 1 }
+      const made = { first: preparedHashes.length, count: users, publication: published + 1 }
       const orders = ordersFor(network, genesis, terms, made, { blocks, tokensPerBlock })
-      usersMade += users
       const step = Math.max(1, Math.floor(users / 4))
       const prepared = await prepareUsers(orders, done => {
         if (done % step === 0) progress(`signing tokens and blocks of users: ${done} of ${users}`)
       })
-      await publish(prepared.map(({ hashes }) => hashes))
+      preparedHashes.push(...prepared.map(({ hashes }) => hashes))
+      await publish(preparedHashes.slice(made.first))
       progress(`published ${prepared.length} batches of ${blocks * tokensPerBlock} tokens`)
       return prepared
     },

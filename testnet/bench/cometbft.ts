@@ -132,6 +132,18 @@ class PeerLoad {
   }
 }
 
+/** Runs one of its commands. Throws `usage` if it is not on the PATH. */
+export async function runCometbft(...args: string[]): Promise<void> {
+  try {
+    await promisify(execFile)('cometbft', args)
+  } catch (error) {
+    throw new MupibError('usage', 'cometbft does not run here', {
+      hint: 'put version 0.38 on the PATH: go install github.com/cometbft/cometbft/cmd/cometbft@v0.38.25',
+      cause: error,
+    })
+  }
+}
+
 /** Measures CometBFT as `measureThroughput` measures this ledger. Throws `usage` if it is not on the PATH. */
 export async function measureCometbft(
   { validators, seconds, warmUp, blocksInFlight }: ThroughputOptions,
@@ -141,14 +153,7 @@ export async function measureCometbft(
   return inScratch('bench', async folder => {
     const home = path.join(folder, 'cometbft')
     const made = ['--v', String(validators), '--o', home, '--starting-ip-address', hostOf(0)]
-    try {
-      await promisify(execFile)('cometbft', ['testnet', '--populate-persistent-peers', ...made])
-    } catch (error) {
-      throw new MupibError('usage', 'cometbft does not run here', {
-        hint: 'put version 0.38 on the PATH: go install github.com/cometbft/cometbft/cmd/cometbft@v0.38.25',
-        cause: error,
-      })
-    }
+    await runCometbft('testnet', '--populate-persistent-peers', ...made)
     progress(`CometBFT: submitting for ${seconds} s, ${blocksInFlight} transactions in flight`)
     const nodes = Array.from({ length: validators }, (_, node) => {
       const own = path.join(home, `node${node}`)

@@ -1,9 +1,11 @@
 // This ledger and another in turns, so that a machine that becomes faster or slower favours neither.
+
 import { percentile, rounded } from '../../cli/shared/statistics.ts'
 import type { Progress } from '../network/network.ts'
-import { measureCometbft } from './cometbft.ts'
+import { onBenchNetwork } from './bench-network.ts'
+import { measureCometbft, runCometbft } from './cometbft.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
-import { fullLoad, measureThroughput, perMillion, type Throughput } from './throughput.ts'
+import { blocksFor, measureThroughput, perMillion, type Throughput } from './throughput.ts'
 
 const rounds = 5
 const inFlight = [256, 64, 1]
@@ -51,27 +53,32 @@ function rowsOf(system: string, x: number, figures: Figures): BenchRow[] {
 
 /** Rows: medians of both, and this ledger's throughput as a multiple of the other's, with many and few blocks in flight. */
 export async function benchAgainstCometbft(
-  { seconds, warmUp, validators }: BenchOptions,
+  options: BenchOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  const rows: BenchRow[] = []
-  for (const blocksInFlight of inFlight) {
-    // one at a time decides few, and every token is signed beforehand
-    const tokensPerSecondMax = blocksInFlight === 1 ? 15_000 : fullLoad.tokensPerSecondMax
-    const options = { seconds, warmUp, validators, blocksInFlight, tokensPerSecondMax }
-    const [own, theirs]: [Throughput[], Throughput[]] = [[], []]
-    for (let round = 0; round < rounds; round++) {
-      theirs.push(await measureCometbft(options, progress, signal))
-      own.push(await measureThroughput(options, progress, signal))
+  await runCometbft('version')
+  return onBenchNetwork(options.validators, progress, signal, async bench => {
+    // signing takes longer than a round, so all rounds get the same blocks
+    const blocks = await blocksFor(bench, options, progress)
+    const rows: BenchRow[] = []
+    for (const blocksInFlight of inFlight) {
+      const load = { ...options, blocksInFlight }
+      const [own, theirs]: [Throughput[], Throughput[]] = [[], []]
+      for (let round = 0; round < rounds; round++) {
+        await bench.startOver(async () => theirs.push(await measureCometbft(load, progress, signal)))
+        own.push(await measureThroughput(bench, blocks, load, progress, signal))
+        const [mupib, peer] = [own, theirs].map(runs => figuresOf(runs.slice(-1)).tokensPerSecond)
+        progress(`round ${round + 1}: ${mupib} tokens/s, CometBFT ${peer}`)
+      }
+      const [ours, peers] = [figuresOf(own), figuresOf(theirs)]
+      rows.push(...rowsOf('mupib', blocksInFlight, ours), ...rowsOf('CometBFT', blocksInFlight, peers), {
+        operation: `throughput, of CometBFT's, ${blocksInFlight} in flight`,
+        value: rounded(ours.tokensPerSecond / peers.tokensPerSecond, 2),
+        unit: 'ratio',
+        detail: `medians of ${rounds} runs in turns`,
+      })
     }
-    const [ours, peers] = [figuresOf(own), figuresOf(theirs)]
-    rows.push(...rowsOf('mupib', blocksInFlight, ours), ...rowsOf('CometBFT', blocksInFlight, peers), {
-      operation: `throughput, of CometBFT's, ${blocksInFlight} in flight`,
-      value: rounded(ours.tokensPerSecond / peers.tokensPerSecond, 2),
-      unit: 'ratio',
-      detail: `medians of ${rounds} runs in turns`,
-    })
-  }
-  return rows
+    return rows
+  })
 }

@@ -3,13 +3,11 @@
 import { rounded } from '../../cli/shared/statistics.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'
-import { onBenchNetwork } from './bench-network.ts'
+import { type BenchNetwork, onBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 export interface ThroughputOptions extends BenchOptions {
-  /** Tokens that are prepared for each second; if the network is faster, the measurement ends sooner. */
-  readonly tokensPerSecondMax: number
   readonly blocksInFlight: number
 }
 
@@ -24,29 +22,35 @@ export interface Throughput {
   readonly cpu: ReadonlyMap<string, number>
 }
 
-/** Loads a fresh network and measures it once it is warm. */
+/** Prepares blocks for a measurement. If the network is faster than `fullLoad` expects, the measurement ends sooner. */
+export const blocksFor = (
+  bench: BenchNetwork,
+  { warmUp, seconds }: BenchOptions,
+  progress: Progress,
+): Promise<Uint8Array[]> => prepareBlocks(bench, warmUp + seconds, fullLoad.tokensPerSecondMax, progress)
+
+/** Loads a network and measures it once it is warm. */
 export async function measureThroughput(
-  { validators, seconds, warmUp, tokensPerSecondMax, blocksInFlight }: ThroughputOptions,
+  bench: BenchNetwork,
+  blocks: readonly Uint8Array[],
+  { seconds, warmUp, blocksInFlight }: ThroughputOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<Throughput> {
-  return onBenchNetwork(validators, progress, signal, async bench => {
-    const blocks = await prepareBlocks(bench, warmUp + seconds, tokensPerSecondMax, progress)
-    progress(`submitting for ${warmUp} + ${seconds} s, ${blocksInFlight} blocks in flight`)
-    const latenciesMs: number[] = []
-    const onDecided = (_: unknown, latencyMs: number): void => void latenciesMs.push(latencyMs)
-    const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight, onDecided })
-    await load.pass(warmUp, signal)
-    latenciesMs.length = 0
-    const end = bench.measure()
-    await load.pass(seconds, signal)
-    const measured = end()
-    const decided = [...latenciesMs]
-    await load.stop()
-    if (decided.length === 0)
-      throw new MupibError('usage', 'nothing was decided after the warm-up', { hint: 'measure for more --seconds' })
-    return { ...measured, tokens: decided.length * tokensPerBlock, latenciesMs: decided }
-  })
+  progress(`submitting for ${warmUp} + ${seconds} s, ${blocksInFlight} blocks in flight`)
+  const latenciesMs: number[] = []
+  const onDecided = (_: unknown, latencyMs: number): void => void latenciesMs.push(latencyMs)
+  const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight, onDecided })
+  await load.pass(warmUp, signal)
+  latenciesMs.length = 0
+  const end = bench.measure()
+  await load.pass(seconds, signal)
+  const measured = end()
+  const decided = [...latenciesMs]
+  await load.stop()
+  if (decided.length === 0)
+    throw new MupibError('usage', 'nothing was decided after the warm-up', { hint: 'measure for more --seconds' })
+  return { ...measured, tokens: decided.length * tokensPerBlock, latenciesMs: decided }
 }
 
 /** CPU seconds per million tokens. */
@@ -59,7 +63,9 @@ export async function benchThroughput(
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  const measured = await measureThroughput({ ...fullLoad, ...options }, progress, signal)
+  const measured = await onBenchNetwork(options.validators, progress, signal, async bench =>
+    measureThroughput(bench, await blocksFor(bench, options, progress), { ...fullLoad, ...options }, progress, signal),
+  )
   const { tokens, seconds, cpu, latenciesMs } = measured
   return [
     {
