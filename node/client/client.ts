@@ -16,7 +16,7 @@ import { createHost, type Host } from '../p2p/host.ts'
 import { Following, stoppedError } from './following.ts'
 import { HeadQuestion, HeightQuestion, RecordQuestion } from './questions.ts'
 import { RecordBytesQuestion } from './record-bytes.ts'
-import type { Request, RequestContext } from './requests.ts'
+import type { Question, Request, RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
 import { Submission, shareSignatures } from './submission.ts'
 import type { FollowedBatch, LedgerClient, SequenceHead, ValidatorConnection, VerifiedAnswer } from './types.ts'
@@ -172,6 +172,12 @@ class Client implements LedgerClient, RequestContext {
     for (const link of this.links()) request.begin(link)
   }
 
+  #ask<T>(question: Question<T>): Promise<T> {
+    this.#checkOpen()
+    this.#open(question)
+    return question.answered
+  }
+
   #tick(): void {
     const now = this.now()
     for (const request of [...this.#requests.values()]) request.tick(now)
@@ -228,17 +234,11 @@ class Client implements LedgerClient, RequestContext {
   }
 
   async lookUp(digest: Digest): Promise<VerifiedAnswer | undefined> {
-    this.#checkOpen()
-    const question = new RecordQuestion(this.#nextId(), digest, this)
-    this.#open(question)
-    return question.answered
+    return this.#ask(new RecordQuestion(this.#nextId(), digest, this))
   }
 
   async recordBytes(digest: Digest): Promise<Uint8Array | undefined> {
-    this.#checkOpen()
-    const question = new RecordBytesQuestion(this.#nextId(), digest, this)
-    this.#open(question)
-    return question.answered
+    return this.#ask(new RecordBytesQuestion(this.#nextId(), digest, this))
   }
 
   async sequenceHead(kind: RecordKind, user?: Uint8Array): Promise<SequenceHead> {
@@ -248,9 +248,7 @@ class Client implements LedgerClient, RequestContext {
       throw new MupibError('unknown_signer', 'no certificate of this key is known', {
         hint: 'name the certificate in the configuration',
       })
-    const question = new HeadQuestion(this.#nextId(), { kind, signer, user }, this)
-    this.#open(question)
-    return question.answered
+    return this.#ask(new HeadQuestion(this.#nextId(), { kind, signer, user }, this))
   }
 
   async *follow(fromHeight: number, kinds: readonly RecordKind[], signal: AbortSignal): AsyncGenerator<FollowedBatch> {
@@ -261,10 +259,7 @@ class Client implements LedgerClient, RequestContext {
   }
 
   async height(): Promise<number> {
-    this.#checkOpen()
-    const question = new HeightQuestion(this.#nextId(), this)
-    this.#open(question)
-    return question.answered
+    return this.#ask(new HeightQuestion(this.#nextId(), this))
   }
 
   connections(): readonly ValidatorConnection[] {

@@ -2,31 +2,19 @@
 import type { Digest } from '../../proto/hash.ts'
 import type { RecordKind } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
-import { nextPause, type Request, type RequestContext, Retries } from './requests.ts'
+import { nextPause, Question, type RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
 import type { SequenceHead, VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
 
 /** Asks what happened to a record: a verified answer from anybody settles it, or "not decided" from f+1. */
-export class RecordQuestion implements Request {
-  readonly id: number
-  readonly answered: Promise<VerifiedAnswer | undefined>
+export class RecordQuestion extends Question<VerifiedAnswer | undefined> {
   readonly #digest: Digest
-  readonly #context: RequestContext
   readonly #undecided = new Set<number>()
-  readonly #retries: Retries
-  #resolve!: (answer: VerifiedAnswer | undefined) => void
-  #reject!: (error: Error) => void
 
   constructor(id: number, digest: Digest, context: RequestContext) {
-    this.id = id
+    super(id, context)
     this.#digest = digest
-    this.#context = context
-    this.#retries = new Retries(context)
-    this.answered = new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
   }
 
   begin(link: ValidatorLink): void {
@@ -35,55 +23,20 @@ export class RecordQuestion implements Request {
 
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type === 'answer') {
-      const answer = this.#context.verified(link, frame.answer, this.#digest)
-      if (answer) this.#settle(answer)
+      const answer = this.context.verified(link, frame.answer, this.#digest)
+      if (answer) this.settle(answer)
     } else if (frame.type === 'received' && frame.digest === this.#digest && frame.state !== 'decided') {
       this.#undecided.add(link.index)
-      if (this.#undecided.size > this.#context.faults) this.#settle(undefined)
+      if (this.#undecided.size > this.context.faults) this.settle(undefined)
     } else {
-      this.#retries.later(link)
+      this.retries.later(link)
     }
-  }
-
-  #settle(answer: VerifiedAnswer | undefined): void {
-    this.#context.settle(this)
-    this.#resolve(answer)
-  }
-
-  down(link: ValidatorLink): void {
-    this.#retries.forget(link)
-  }
-
-  tick(now: number): void {
-    for (const link of this.#retries.due(now)) this.begin(link)
-  }
-
-  stop(error: Error): void {
-    this.#reject(error)
   }
 }
 
 /** Asks for the newest height that f+1 validators have reached. A liar among a quorum changes nothing. */
-export class HeightQuestion implements Request {
-  readonly id: number
-  readonly answered: Promise<number>
-  readonly #context: RequestContext
+export class HeightQuestion extends Question<number> {
   readonly #heights = new Map<number, number>()
-  readonly #retries: Retries
-  readonly #gatherUntil: number
-  #resolve!: (height: number) => void
-  #reject!: (error: Error) => void
-
-  constructor(id: number, context: RequestContext) {
-    this.id = id
-    this.#context = context
-    this.#retries = new Retries(context)
-    this.#gatherUntil = context.now() + clientSettings.gatherMs
-    this.answered = new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
-  }
 
   begin(link: ValidatorLink): void {
     link.send(encodeClientFrame({ id: this.id, type: 'queryStatus' }))
@@ -91,61 +44,40 @@ export class HeightQuestion implements Request {
 
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type !== 'status') {
-      this.#retries.later(link)
+      this.retries.later(link)
       return
     }
     this.#heights.set(link.index, frame.status.height)
-    this.#trySettle(this.#context.now())
+    this.#trySettle(this.context.now())
   }
 
   /** Waits for a quorum, so that validators that are behind are outnumbered; accepts f+1 if no more come. */
   #trySettle(now: number): void {
-    const { faults, quorum } = this.#context
-    if (this.#heights.size < (now >= this.#gatherUntil ? faults + 1 : quorum)) return
-    this.#context.settle(this)
-    this.#resolve([...this.#heights.values()].sort((a, b) => b - a)[faults]!)
+    const { faults, quorum } = this.context
+    if (this.#heights.size < (now >= this.gatherUntil ? faults + 1 : quorum)) return
+    this.settle([...this.#heights.values()].sort((a, b) => b - a)[faults]!)
   }
 
-  down(link: ValidatorLink): void {
-    this.#retries.forget(link)
-  }
-
-  tick(now: number): void {
-    for (const link of this.#retries.due(now)) this.begin(link)
+  override tick(now: number): void {
+    super.tick(now)
     this.#trySettle(now)
-  }
-
-  stop(error: Error): void {
-    this.#reject(error)
   }
 }
 
 /** Asks for the last record of a sequence, as f+1 validators report it. */
-export class HeadQuestion implements Request {
-  readonly id: number
-  readonly answered: Promise<SequenceHead>
+export class HeadQuestion extends Question<SequenceHead> {
   readonly #frame: Uint8Array
-  readonly #context: RequestContext
   readonly #heads = new Map<number, SequenceHead>()
-  #gatherUntil: number
   #attempt = 0
   #askAgainAt = Number.POSITIVE_INFINITY
-  #resolve!: (head: SequenceHead) => void
-  #reject!: (error: Error) => void
 
   constructor(
     id: number,
     sequence: { readonly kind: RecordKind; readonly signer: Digest; readonly user: Uint8Array | undefined },
     context: RequestContext,
   ) {
-    this.id = id
-    this.#context = context
+    super(id, context)
     this.#frame = encodeClientFrame({ id, type: 'querySequence', ...sequence })
-    this.#gatherUntil = context.now() + clientSettings.gatherMs
-    this.answered = new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
   }
 
   begin(link: ValidatorLink): void {
@@ -155,21 +87,20 @@ export class HeadQuestion implements Request {
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type === 'sequenceHead') {
       this.#heads.set(link.index, { number: frame.number, digest: frame.digest })
-      this.#trySettle(this.#context.now())
+      this.#trySettle(this.context.now())
     } else if (this.#askAgainAt === Number.POSITIVE_INFINITY) {
-      this.#askAgain(this.#context.now())
+      this.#askAgain(this.context.now())
     }
   }
 
   /** Waits for a quorum, so that one lagging validator cannot hide the newest record; accepts f+1 if no more come. */
   #trySettle(now: number): void {
-    const wanted = now >= this.#gatherUntil ? this.#context.faults + 1 : this.#context.quorum
-    const isComplete = this.#context.links().every(link => this.#heads.has(link.index)) || now >= this.#gatherUntil
+    const wanted = now >= this.gatherUntil ? this.context.faults + 1 : this.context.quorum
+    const isComplete = this.context.links().every(link => this.#heads.has(link.index)) || now >= this.gatherUntil
     if (this.#heads.size < wanted || !isComplete) return
-    const confirmed = highestConfirmed([...this.#heads.values()], this.#context.faults + 1)
+    const confirmed = highestConfirmed([...this.#heads.values()], this.context.faults + 1)
     if (confirmed) {
-      this.#context.settle(this)
-      this.#resolve(confirmed)
+      this.settle(confirmed)
     } else if (this.#askAgainAt === Number.POSITIVE_INFINITY) {
       // the answers differ while a block becomes final, but not a moment later
       this.#askAgain(now)
@@ -178,26 +109,22 @@ export class HeadQuestion implements Request {
 
   #askAgain(now: number): void {
     const { retryFirstMs, retryCapMs } = clientSettings
-    this.#askAgainAt = now + nextPause(this.#attempt, retryFirstMs, retryCapMs, this.#context.random)
+    this.#askAgainAt = now + nextPause(this.#attempt, retryFirstMs, retryCapMs, this.context.random)
     this.#attempt += 1
   }
 
-  down(link: ValidatorLink): void {
+  override down(link: ValidatorLink): void {
     this.#heads.delete(link.index)
   }
 
-  tick(now: number): void {
+  override tick(now: number): void {
     if (now >= this.#askAgainAt) {
       this.#askAgainAt = Number.POSITIVE_INFINITY
       this.#heads.clear()
-      for (const link of this.#context.links()) this.begin(link)
-    } else if (now >= this.#gatherUntil) {
+      for (const link of this.context.links()) this.begin(link)
+    } else if (now >= this.gatherUntil) {
       this.#trySettle(now)
     }
-  }
-
-  stop(error: Error): void {
-    this.#reject(error)
   }
 }
 

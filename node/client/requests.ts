@@ -97,3 +97,56 @@ export class Retries {
     return due
   }
 }
+
+/** A request with one result. By default it begins again at a validator whose pause is over. */
+export abstract class Question<T> implements Request {
+  readonly id: number
+  readonly answered: Promise<T>
+  protected readonly context: RequestContext
+  protected readonly retries: Retries
+  /** From then on, f+1 answers are enough. */
+  protected gatherUntil: number
+  #resolve!: (result: T) => void
+  #reject!: (error: Error) => void
+
+  constructor(id: number, context: RequestContext) {
+    this.id = id
+    this.context = context
+    this.retries = new Retries(context)
+    this.gatherUntil = context.now() + clientSettings.gatherMs
+    this.answered = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+  }
+
+  abstract begin(link: ValidatorLink): void
+  abstract receive(link: ValidatorLink, frame: ClientFrame): void
+
+  protected settle(result: T): void {
+    this.context.settle(this)
+    this.#resolve(result)
+  }
+
+  down(link: ValidatorLink): void {
+    this.retries.forget(link)
+  }
+
+  tick(now: number): void {
+    for (const link of this.retries.due(now)) this.begin(link)
+  }
+
+  stop(error: Error): void {
+    this.#reject(error)
+  }
+}
+
+/** Returns whether all that were asked, each at its time, have had long enough. Marks those that have fallen silent. */
+export function areOverdue(asked: ReadonlyMap<ValidatorLink, number>, now: number): boolean {
+  let isOverdue = asked.size > 0
+  for (const [link, since] of asked) {
+    if (now - Math.max(link.heardAt, since) >= clientSettings.silenceMs) link.isSilent = true
+    else if (now - since < clientSettings.answerMs) isOverdue = false
+  }
+  return isOverdue
+}

@@ -6,38 +6,26 @@ import type { SigningKey } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { type SignedRecord, shareSignature } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
-import { mayPass, nextPause, type Request, type RequestContext, Retries } from './requests.ts'
+import { areOverdue, mayPass, nextPause, Question, type RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
 import type { VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
 
-export class Submission implements Request {
-  readonly id: number
-  readonly answered: Promise<VerifiedAnswer>
+export class Submission extends Question<VerifiedAnswer> {
   /** Its signature may be replaced until the first validator gets it. */
   record: SignedRecord
-  readonly #context: RequestContext
   /** With and without the wish for an answer. */
   readonly #frames: { asking?: Uint8Array; other?: Uint8Array } = {}
   /** Who was asked for the answer, and since when. */
   readonly #asked = new Map<ValidatorLink, number>()
   readonly #refusals = new Map<number, MupibError>()
-  readonly #retries: Retries
   #repeats = 0
   #repeatAt: number
-  #resolve!: (answer: VerifiedAnswer) => void
-  #reject!: (error: Error) => void
 
   constructor(id: number, record: SignedRecord, context: RequestContext) {
-    this.id = id
+    super(id, context)
     this.record = record
-    this.#context = context
-    this.#retries = new Retries(context)
     this.#repeatAt = context.now() + clientSettings.repeatFirstMs
-    this.answered = new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
   }
 
   begin(link: ValidatorLink): void {
@@ -54,13 +42,13 @@ export class Submission implements Request {
 
   #ask(link: ValidatorLink): void {
     this.#frames.asking ??= this.#encode(true)
-    this.#asked.set(link, this.#context.now())
+    this.#asked.set(link, this.context.now())
     link.send(this.#frames.asking)
   }
 
   /** Asks validators that can be asked and were not asked yet: `all` of them, or the best one. */
   #askOthers(all: boolean): void {
-    for (const link of this.#retries.ready()) {
+    for (const link of this.retries.ready()) {
       if (this.#asked.has(link)) continue
       this.#ask(link)
       if (!all) return
@@ -69,10 +57,9 @@ export class Submission implements Request {
 
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type === 'answer') {
-      const answer = this.#context.verified(link, frame.answer, this.record.digest)
+      const answer = this.context.verified(link, frame.answer, this.record.digest)
       if (answer) {
-        this.#context.settle(this)
-        this.#resolve(answer)
+        this.settle(answer)
       } else {
         this.#asked.delete(link)
         this.#askOthers(true)
@@ -86,44 +73,35 @@ export class Submission implements Request {
   #refused(link: ValidatorLink, error: MupibError, retryAfterMs: number | undefined): void {
     const wasAsked = this.#asked.delete(link)
     if (mayPass(error.code)) {
-      this.#retries.later(link, retryAfterMs)
+      this.retries.later(link, retryAfterMs)
     } else {
       this.#refusals.set(link.index, error)
       // a single liar cannot refuse a record
-      if (this.#refusals.size > this.#context.faults) {
-        this.#context.settle(this)
-        this.#reject(error)
+      if (this.#refusals.size > this.context.faults) {
+        this.context.settle(this)
+        this.stop(error)
         return
       }
     }
     if (wasAsked && this.#asked.size === 0) {
-      const other = this.#retries.ready().find(candidate => candidate !== link && !this.#refusals.has(candidate.index))
+      const other = this.retries.ready().find(candidate => candidate !== link && !this.#refusals.has(candidate.index))
       if (other) this.#ask(other)
     }
   }
 
-  down(link: ValidatorLink): void {
-    this.#retries.forget(link)
+  override down(link: ValidatorLink): void {
+    super.down(link)
     if (this.#asked.delete(link) && this.#asked.size === 0) this.#askOthers(false)
   }
 
-  tick(now: number): void {
-    const { silenceMs, answerMs, repeatFirstMs, repeatCapMs } = clientSettings
-    let isOverdue = this.#asked.size > 0
-    for (const [link, since] of this.#asked) {
-      if (now - Math.max(link.heardAt, since) >= silenceMs) link.isSilent = true
-      else if (now - since < answerMs) isOverdue = false
-    }
-    if (isOverdue) this.#askOthers(true)
-    for (const link of this.#retries.due(now)) this.begin(link)
+  override tick(now: number): void {
+    const { repeatFirstMs, repeatCapMs } = clientSettings
+    if (areOverdue(this.#asked, now)) this.#askOthers(true)
+    super.tick(now)
     if (now < this.#repeatAt) return
     this.#repeats += 1
-    this.#repeatAt = now + nextPause(this.#repeats, repeatFirstMs, repeatCapMs, this.#context.random)
-    for (const link of this.#retries.ready()) this.#ask(link)
-  }
-
-  stop(error: Error): void {
-    this.#reject(error)
+    this.#repeatAt = now + nextPause(this.#repeats, repeatFirstMs, repeatCapMs, this.context.random)
+    for (const link of this.retries.ready()) this.#ask(link)
   }
 }
 
