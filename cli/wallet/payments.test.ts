@@ -1,10 +1,12 @@
 // Payments between a wallet, a till, the real auditor and the real bank.
+
 import crypto from 'node:crypto'
 import * as fs from 'node:fs'
 import { type IncomingMessage, Server } from 'node:http'
 import * as path from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { LevelDatabase } from '../../node/storage/level-database.ts'
+import { copyStore } from '../../node/storage/level-database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { Auditor } from '../auditor/auditor.ts'
@@ -205,6 +207,21 @@ describe('killed anywhere', () => {
 })
 
 describe('a wallet whose folder is an old copy', () => {
+  it('does not pay with tokens that were given back since', async () => {
+    const { world } = await setUp(3)
+    await world.till('kiosk')
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(10)
+    const { dir, store, network } = wallet.home
+    await copyStore(store, `${store}.old`, Buffer.from(network, 'hex'))
+    await wallet.returnTokens(1)
+    await wallet.close()
+    fs.rmSync(store, { recursive: true })
+    fs.renameSync(`${store}.old`, store)
+    const old = await world.openWallet(dir)
+    await expect(old.pay(newspaper('kiosk', 3n))).rejects.toMatchObject({ code: 'store_behind' })
+  })
+
   it('signs nothing, finds out what it has left, and is charged with nothing', async () => {
     const { world, auditor } = await setUp(3, { paymentMs: 2_000 })
     await world.till('kiosk')

@@ -1,53 +1,72 @@
 // Checks tokens after a restore (U6). The wallet cannot know what the original did after it was copied, so it asks
 // those who would. A token is free if its auditor has it in no payment and the bank has neither taken it back nor
 // paid for it.
+
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../shared/config.ts'
 import { isoTime } from '../shared/output.ts'
 import { readSignedParts } from '../shared/payment.ts'
 import { serialText } from '../shared/serial.ts'
+import { atMost } from '../shared/timers.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
-import type { OwnToken } from './rules.ts'
+import { byAge, type OwnToken, tokenName } from './rules.ts'
 import type { Restoration } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
+/** A payment does not need the bank, so it waits no longer than this for it, in milliseconds. */
+const bankPatienceMs = 1_000
+
+const freeTokens = (book: WalletBook): OwnToken[] =>
+  [...book.tokens.values()].filter(({ state }) => state.kind === 'free')
+
 /**
- * Asks the auditor for the newest payment of this wallet. If the wallet does not know that payment, its store is an
- * old copy, and tokens that it considers free may be spent, so they all become unchecked. Throws `store_behind` in
- * that case, and what asking throws.
+ * Asks auditor and bank whether this wallet has paid or returned something that its store lacks. If so, the store is
+ * an old copy, and all tokens that it considers free become unchecked. Throws `store_behind` in that case, and what
+ * asking the auditor throws.
  */
-export async function refuseOldCopy(
-  parties: Counterparties,
-  { key, own }: WalletHome,
-  book: WalletBook,
-): Promise<void> {
+export async function refuseOldCopy(parties: Counterparties, home: WalletHome, book: WalletBook): Promise<void> {
+  const atBank = lacksReturn(parties, home, book).catch(() => false)
+  const [hasPaid, hasReturned] = await Promise.all([lacksPayment(parties, home, book), atMost(bankPatienceMs, atBank)])
+  if (!hasPaid && !hasReturned) return
+  let backedUpAt = 0
+  for await (const { time } of book.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
+  const free = freeTokens(book)
+  await book.apply({ type: 'doubt', tokens: free }, [book.store.putRestoration({ restoredAt: Date.now(), backedUpAt })])
+  const known = hasPaid ? `${home.own.auditor} knows a payment` : `${home.own.bank} knows a use of tokens`
+  throw new MupibError('store_behind', `${known} that this wallet lacks: its store is an old copy`, {
+    hint: 'mupib user recover finds out which tokens are left',
+    unchecked: free.length,
+  })
+}
+
+/** Returns take the oldest tokens first, so the oldest that could be spent stands for all. */
+async function lacksReturn(parties: Counterparties, { members }: WalletHome, book: WalletBook): Promise<boolean> {
+  const now = Date.now()
+  const [oldest] = freeTokens(book)
+    .filter(({ group }) => group.payBy > now)
+    .sort(byAge)
+  if (!oldest) return false
+  const serial = serialText(members, oldest.group.bank, oldest.group.publication, oldest.index)
+  const states = await statesAt((method, path, body) => parties.bank(method, path, body), [serial])
+  // this very wallet may have returned it meanwhile
+  return states.get(serial) !== 'unknown' && book.tokens.get(tokenName(oldest))?.state.kind === 'free'
+}
+
+async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, book: WalletBook): Promise<boolean> {
   const reply = new FieldReader(
     await parties.auditor(own.auditor, 'GET', '/payments/newest'),
     "the auditor's newest payment",
     'malformed',
   )
-  if (!reply.has('payment')) return
+  if (!reply.has('payment')) return false
   // otherwise an auditor could make up a payment, or its time, and stop all its users from paying
   const payment = readSignedParts(reply.raw('payment'), own.auditor, key.publicKey)
   const { store } = book
-  if (payment.time <= (store.restoration()?.restoredAt ?? 0)) return
-  let backedUpAt = 0
-  for await (const entry of store.newest(Number.POSITIVE_INFINITY)) {
-    if (entry.kind === 'payment' && entry.digest === payment.digest) return
-    backedUpAt = Math.max(backedUpAt, entry.time)
-  }
-  const free = [...book.tokens.values()].filter(({ state }) => state.kind === 'free')
-  const restoration = { restoredAt: Date.now(), backedUpAt }
-  await book.apply({ type: 'doubt', tokens: free }, [store.putRestoration(restoration)])
-  throw new MupibError(
-    'store_behind',
-    `${own.auditor} knows a payment that this wallet lacks: its store is an old copy`,
-    {
-      hint: 'mupib user recover finds out which tokens are left',
-      unchecked: free.length,
-    },
-  )
+  if (payment.time <= (store.restoration()?.restoredAt ?? 0)) return false
+  for await (const entry of store.newest(Number.POSITIVE_INFINITY))
+    if (entry.kind === 'payment' && entry.digest === payment.digest) return false
+  return true
 }
 
 interface KnownOrder {
