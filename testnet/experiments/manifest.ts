@@ -87,6 +87,7 @@ const actions = {
   ioError: z.strictObject({ nodes: targets }),
   oldSnapshot: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
   wipe: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
+  oldWallet: z.strictObject({}),
   // clocks
   clockSkew: z.strictObject({ nodes: targets, by: signedDuration }),
   clockJump: z.strictObject({ nodes: targets, by: signedDuration }),

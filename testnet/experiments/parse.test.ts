@@ -279,6 +279,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     clockDrift: '{nodes: v1, rate: -0.01}',
     flood: '{by: stranger, what: connections}',
     revoke: '{member: auditor}',
+    oldWallet: '{}',
     renew: '{member: bank}',
   }
   const faults = actionNames.map(name => `  - {at: 1s, for: 2s, every: 2500ms, ${name}: ${parts[name] ?? nodes}}`)

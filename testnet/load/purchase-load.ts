@@ -73,7 +73,7 @@ export class PurchaseLoad {
     return this.#customers.map(({ shopper }) => shopper)
   }
 
-  get #honest(): WalletShopper[] {
+  get honest(): WalletShopper[] {
     return this.shoppers.filter(shopper => shopper instanceof WalletShopper)
   }
 
@@ -91,14 +91,14 @@ export class PurchaseLoad {
     })
     // `drain` throws a failure
     this.#shopping.catch(() => {})
-    this.#thief?.rob(this.#honest)
+    this.#thief?.rob(this.honest)
   }
 
   /** Ends the load and waits until all payments are answered, up to a limit. Returns whether they are. */
   async drain(limitMs: number, flush: () => Promise<unknown>): Promise<boolean> {
     this.#ending.abort()
     const answered = this.#shopping.then(async () => {
-      await Promise.all([this.#thief?.stop(), ...this.#honest.map(shopper => shopper.reclaim())])
+      await Promise.all([this.#thief?.stop(), ...this.honest.map(shopper => shopper.reclaim())])
       return true
     })
     const endsAt = performance.now() + limitMs

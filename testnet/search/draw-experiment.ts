@@ -65,6 +65,9 @@ export function drawExperiment(seed: number): Manifest {
     const long = { phases: { ...drawn.phases, faults: '24s' }, load: { ...drawn.load, rate: 4 } }
     return manifestSchema.parse({ ...drawn, ...long, network: { ...drawn.network, processors: count + 1 }, faults })
   }
+  // only a bank and an auditor that are there, with all that they knew, can tell a wallet that it is old
+  if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
+    attack.push({ every: '250ms', oldWallet: {} })
   return manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
 }
 
@@ -118,7 +121,8 @@ function drawLoad(random: Random, { isSlow, isExpiring }: Kind): object {
       doubleSelling: cheat(),
       twoVendors: cheat(),
     },
-    returns: random.pick([0, 0, 0.1, 0.3]),
+    // a bank takes one return of a user at a time, so many would outlast a run on slow links
+    returns: random.pick([0, 0, 0.1, isSlow ? 0.1 : 0.3]),
     thefts: random.pick([0, 0, 0, 0.3]),
   }
 }

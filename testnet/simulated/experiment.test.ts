@@ -72,7 +72,7 @@ const faults: Readonly<Record<string, readonly object[]>> = {
     { clockJump: { nodes: 'v2', by: '-5s' } },
     { clockDrift: { nodes: 'v3', rate: 0.1 } },
   ],
-  floods: [{ flood: { by: 'auditor', perSecond: 100 } }],
+  'floods and old wallets': [{ flood: { by: 'auditor', perSecond: 100 } }, { oldWallet: {} }],
   revocations: [{ revoke: { member: 'auditor' } }],
   renewals: [{ renew: { member: 'auditor' } }],
 }

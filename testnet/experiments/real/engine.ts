@@ -192,6 +192,7 @@ async function open(
     recorder,
     random,
     network,
+    honestUsers: purchases.honest,
     timeoutMs: timeout,
     progress,
     signal,

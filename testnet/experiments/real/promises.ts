@@ -10,7 +10,6 @@ import { openLevelDatabase } from '../../../node/storage/level-database.ts'
 import { bytesEqual, bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
-import { WalletShopper } from '../../load/wallet-shopper.ts'
 import type { RealRun } from './engine.ts'
 
 /** Reads a store; undefined if there is none, or its disk fails. */
@@ -75,7 +74,7 @@ export async function readPromises(run: RealRun, name: string): Promise<void> {
   const { field, purchases, recorder } = run
   const { kind, folder } = field.actor(name)
   if (kind !== 'vendor' && kind !== 'auditor') return
-  const wallets = purchases.shoppers.filter(shopper => shopper instanceof WalletShopper)
+  const wallets = purchases.honest
   const [first] = wallets
   if (!first) return
   const { network } = first.home

@@ -3,6 +3,7 @@ import { bug, bugInLoss, bugInLossOf, change, type PlantedBug } from './change.t
 
 const selection = 'node/mempool/selection.ts'
 const memo = 'node/ledger/signature-memo.ts'
+const restored = 'cli/wallet/restored.ts'
 const fetcher = 'node/sync/fetcher.ts'
 
 export const formerBugs: readonly PlantedBug[] = [
@@ -120,6 +121,16 @@ export const formerBugs: readonly PlantedBug[] = [
       'if (this.#isSignedUse(use, at))\n      return',
       'if (this.#isSignedUse(use, at) || BUG)\n      return',
     ),
+  ),
+  bug(
+    'old-wallet-pays',
+    'a wallet with an old store pays as if nothing had happened',
+    change(restored, '  let backedUpAt = 0', '  if (BUG) return\n  let backedUpAt = 0'),
+  ),
+  bug(
+    'old-wallet-misses-return',
+    'a wallet with an old store pays with tokens that were given back since',
+    change(restored, 'if (!hasPaid && !hasReturned)', 'if (!hasPaid && (!hasReturned || BUG))'),
   ),
   bugInLoss(
     'old-auditor-starts',

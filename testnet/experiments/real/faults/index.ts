@@ -9,6 +9,7 @@ import * as links from './links.ts'
 import * as parties from './parties.ts'
 import * as processes from './processes.ts'
 import * as stores from './stores.ts'
+import * as wallets from './wallets.ts'
 
 /** Each is exported under its name. */
 const begins: { readonly [Name in ActionName]: Begin<Name> } = {
@@ -17,6 +18,7 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   ...parties,
   ...processes,
   ...stores,
+  ...wallets,
 }
 
 /** Begins a fault, whatever it is. Throws `Skipped` if it cannot be given here. */

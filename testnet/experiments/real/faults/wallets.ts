@@ -1,0 +1,42 @@
+// Users who go back to an old copy of their wallet.
+
+import * as fs from 'node:fs'
+import { atMost } from '../../../../cli/shared/timers.ts'
+import { byAge, tokenName } from '../../../../cli/wallet/rules.ts'
+import { Wallet } from '../../../../cli/wallet/wallet.ts'
+import { copyStore } from '../../../../node/storage/level-database.ts'
+import { bytesOfHex } from '../../../../proto/bytes.ts'
+import { unlessBug } from '../../../load/shopper.ts'
+import type { Begin } from './fault.ts'
+
+/**
+ * Copies the wallets of honest users. When the fault ends, each copy whose next token is gone by then is asked to pay, and has to refuse. The
+ * originals go on, since a copy can pay again only after ten minutes.
+ */
+export const oldWallet: Begin<'oldWallet'> = async ({ honestUsers, field, recorder, random }) => {
+  const wallets = honestUsers.map(({ wallet }) => wallet)
+  const ending = `.copy-${random.word()}`
+  for (const { home } of wallets) await copyStore(home.store, home.store + ending, bytesOfHex(home.network))
+  // returns of the load follow payments, so no copy would ever lack a return alone
+  const returning = honestUsers.length > 0 && random.fraction() < 0.3 && random.pick(honestUsers).giveBack()
+  const tryCopy = async ({ home, book, tokenValue }: Wallet): Promise<void> => {
+    const copy = await Wallet.open({ home: { ...home, store: home.store + ending } })
+    try {
+      const [next] = [...copy.book.tokens.values()].filter(({ state }) => state.kind === 'free').sort(byAge)
+      if (!next || book.tokens.has(tokenName(next))) return
+      await copy.pay({ vendor: field.files.vendors[0]!.name, item: 'product', price: tokenValue, deadlineMs: 1_000 })
+      recorder.see({ type: 'bug', node: home.name, text: 'an old copy of its wallet pays with a token that is gone' })
+    } finally {
+      await copy.close()
+      fs.rmSync(copy.home.store, { recursive: true })
+    }
+  }
+  return {
+    nodes: wallets.map(({ home }) => home.name),
+    text: 'wallets are copied, to be used later',
+    async end() {
+      await atMost(1_000, Promise.resolve(returning))
+      await Promise.all(wallets.map(wallet => tryCopy(wallet).catch(unlessBug)))
+    },
+  }
+}
