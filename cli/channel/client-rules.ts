@@ -64,6 +64,8 @@ export interface ClientState {
   readonly served: number
   /** True once the vendor has answered `hello` on this connection. */
   readonly isAnswered: boolean
+  /** The last payments, made while there was no answer: the vendor cannot hold them. */
+  readonly unsent: number
 }
 
 /** Why the client does not pay or close now, although nothing is wrong. */
@@ -124,7 +126,7 @@ export function startPayment(context: ClientContext): SignedPayment {
 
 /** Creates the state after payment 0. */
 export function newClient(start: SignedPayment): ClientState {
-  return { phase: 'open', start: start.payment, last: start, made: 0, served: 0, isAnswered: false }
+  return { phase: 'open', start: start.payment, last: start, made: 0, served: 0, isAnswered: false, unsent: 0 }
 }
 
 /**
@@ -139,7 +141,7 @@ export function resumedClient(
   phase: ClientPhase,
 ): ClientState {
   const signed = { payment: last, secret: lockKey.sign(lockedMessage(last)) }
-  return { phase, start, last: signed, made: last.index, served, isAnswered: false }
+  return { phase, start, last: signed, made: last.index, served, isAnswered: false, unsent: 0 }
 }
 
 export function stepClient(context: ClientContext, state: ClientState, event: ClientEvent): ClientStep {
@@ -173,7 +175,7 @@ function pay(context: ClientContext, state: ClientState, item: Digest, now: numb
   const last = signPayment(contentOf(context, index, item), state.last.secret, context.lockKey, context.key)
   const { payment } = last
   return {
-    state: { ...state, last, made: index },
+    state: { ...state, last, made: index, unsent: state.isAnswered ? 0 : state.unsent + 1 },
     effects: [
       { type: 'persist', payment, served: state.served, phase: state.phase },
       // until the vendor answers `hello`, its index is unknown; the missing payments are sent then (CC3)
@@ -206,7 +208,7 @@ function receive(context: ClientContext, state: ClientState, message: VendorMess
 }
 
 function held(context: ClientContext, state: ClientState, index: number): ClientStep {
-  if (index > state.made) {
+  if (index > state.made - state.unsent) {
     const stopped = { ...state, phase: 'stopped', isAnswered: false } as const
     const { served, phase } = stopped
     return still(stopped, { type: 'persist', served, phase }, { type: 'fault', reason: 'holds_more' })
@@ -214,7 +216,7 @@ function held(context: ClientContext, state: ClientState, index: number): Client
   const effects: ClientEffect[] = []
   if (index < state.made) effects.push({ type: 'resend', from: index + 1, to: state.made })
   if (state.phase === 'closing') effects.push({ type: 'send', message: closeMessage(context, state) })
-  return still({ ...state, isAnswered: true }, ...effects)
+  return still({ ...state, isAnswered: true, unsent: 0 }, ...effects)
 }
 
 function served(state: ClientState, index: number, content: Uint8Array): ClientStep {
