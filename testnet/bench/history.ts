@@ -28,12 +28,13 @@ export async function benchHistory(
   return onBenchNetwork(validators, progress, signal, async bench => {
     const blocks = await prepareBlocks(bench, warmUp + seconds * published.length, tokensPerSecondMax, progress)
     const rest = blocks.values()
-    let known = blocks.length * tokensPerBlock
+    const detail = `and ${blocks.length * tokensPerBlock} for the load`
+    let known = 0
     const rows: BenchRow[] = []
     for (const total of published) {
       progress(`publishing up to ${total} tokens`)
       await bench.publish(unspent(total - known))
-      known = Math.max(known, total)
+      known = total
       const load = new BlockLoad(bench.auditor, rest, { inFlight: blocksInFlight })
       if (rows.length === 0) await load.pass(warmUp, signal)
       const rate = await load.rate(seconds, signal)
@@ -43,7 +44,7 @@ export async function benchHistory(
       const most = (name: string): number => rounded(Math.max(...metrics.map(of => of.get(name) ?? 0)) / megabyte)
       const among = `${known} tokens published`
       rows.push(
-        { operation: `tokens finalized, ${among}`, value: rounded(rate), unit: 'tokens/s' },
+        { operation: `tokens finalized, ${among}`, value: rounded(rate), unit: 'tokens/s', detail },
         { operation: `store of a validator, ${among}`, value: most('mupib_store_bytes'), unit: 'MB' },
         { operation: `memory of a validator, ${among}`, value: most('process_resident_memory_bytes'), unit: 'MB' },
       )
