@@ -15,8 +15,8 @@ import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 const users = 32
 const vendors = numbered('vendor', 2)
 const tokensPerPurchase = 5
-/** Tokens of each user, who orders more before they run out. */
-const purse = 2_048
+/** Tokens that a user orders at a time. Few, and unlike the others', so that every measurement has its share of orders. */
+const purseOf = (user: number): number => 200 + 10 * user
 const deadlineMs = 60_000
 
 /** Yields a user's purchases without end. Their times number the purchases of all users. */
@@ -34,8 +34,8 @@ const plansOf = ({ tokenValue }: Market): CustomerPlan[] =>
     // each measurement brings its own
     purchases: [],
     isHonest: true,
-    tokens: purse,
-    money: BigInt(1_000 * purse) * tokenValue,
+    tokens: purseOf(user),
+    money: BigInt(10_000 * purseOf(user)) * tokenValue,
   }))
 
 /** Runs purchases for some time after a warm-up, at a rate or as fast as they are answered. */
