@@ -3,7 +3,7 @@
 
 import { expect, it } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
-import { merkleRoot } from '../../proto/merkle.ts'
+import { merklePath, merkleRoot, rootFromPath } from '../../proto/merkle.ts'
 import { encodeTransactionVerdict, recordLeafHash, transactionLeafHash } from '../../proto/verdict.ts'
 import { alter, inShort, keyOf, payloadOf, spend, World } from '../testing/ledger-state.ts'
 
@@ -54,9 +54,15 @@ it('digests payloads as the plain function does', () => {
 
 it('proves every leaf', () => {
   const { result } = varied()
-  expect(toHex(merkleRoot(result.answers.map(({ leaf }) => recordLeafHash(leaf))))).toBe(result.verdictRoot)
+  const expectProofs = (leaves: readonly Uint8Array[], root: string): void => {
+    expect(toHex(merkleRoot(leaves))).toBe(root)
+    for (const [index, leaf] of leaves.entries())
+      expect(toHex(rootFromPath(leaf, index, leaves.length, merklePath(leaves, index)))).toBe(root)
+  }
+  const recordLeaves = result.answers.map(({ leaf }) => recordLeafHash(leaf))
+  expectProofs(recordLeaves, result.verdictRoot)
   for (const [place, { transactions }] of result.answers.entries())
-    expect(toHex(merkleRoot(transactions.map(transactionLeafHash)))).toBe(result.records[place]!.transactionsRoot)
+    expectProofs(transactions.map(transactionLeafHash), result.records[place]!.transactionsRoot)
 })
 
 it('pins state and verdicts of a small history', () => {
