@@ -45,6 +45,11 @@ export class WalletBook {
     return this.#tokens
   }
 
+  /** Returns the free tokens in a new array, including those that are too old to pay with. */
+  freeTokens(): OwnToken[] {
+    return [...this.#tokens.values()].filter(({ state }) => state.kind === 'free')
+  }
+
   get totals(): Totals {
     return this.#totals
   }

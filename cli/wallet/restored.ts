@@ -17,9 +17,6 @@ import type { WalletHome } from './wallet.ts'
 /** A payment does not need the bank, so it waits no longer than this for it, in milliseconds. */
 const bankPatienceMs = 1_000
 
-const freeTokens = (book: WalletBook): OwnToken[] =>
-  [...book.tokens.values()].filter(({ state }) => state.kind === 'free')
-
 /**
  * Asks auditor and bank whether this wallet has paid or returned something that its store lacks. If so, the store is
  * an old copy, and all tokens that it considers free become unchecked. Throws `store_behind` in that case, and what
@@ -31,7 +28,7 @@ export async function refuseOldCopy(parties: Counterparties, home: WalletHome, b
   if (!hasPaid && !hasReturned) return
   let backedUpAt = 0
   for await (const { time } of book.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
-  const free = freeTokens(book)
+  const free = book.freeTokens()
   await book.apply({ type: 'doubt', tokens: free }, [book.store.putRestoration({ restoredAt: Date.now(), backedUpAt })])
   const known = hasPaid ? `${home.own.auditor} knows a payment` : `${home.own.bank} knows a use of tokens`
   throw new MupibError('store_behind', `${known} that this wallet lacks: its store is an old copy`, {
@@ -43,7 +40,8 @@ export async function refuseOldCopy(parties: Counterparties, home: WalletHome, b
 /** Returns take the oldest tokens first, so the oldest that could be spent stands for all. */
 async function lacksReturn(parties: Counterparties, { members }: WalletHome, book: WalletBook): Promise<boolean> {
   const now = Date.now()
-  const [oldest] = freeTokens(book)
+  const [oldest] = book
+    .freeTokens()
     .filter(({ group }) => group.payBy > now)
     .sort(byAge)
   if (!oldest) return false

@@ -40,7 +40,7 @@ export async function beginReturns(
   count: number | undefined,
 ): Promise<readonly ReturnEntry[]> {
   const now = Date.now()
-  const free = [...book.tokens.values()].filter(({ state, group }) => state.kind === 'free' && group.expiry > now)
+  const free = book.freeTokens().filter(({ group }) => group.expiry > now)
   if (count !== undefined && free.length < count)
     throw new MupibError('insufficient_tokens', `${count} tokens to give back, and ${free.length} are free`)
   const entries: ReturnEntry[] = []
