@@ -1,6 +1,6 @@
 // Turns votes into certificates and evidence. Keeps all votes in a window of views, and each validator's newest ones
 // outside it.
-import type { Ballot, Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
+import { type Ballot, type Proposal, type QuorumCertificate, type Vote, voteOf } from '../proto/chain.ts'
 import {
   bounds,
   type Core,
@@ -79,9 +79,8 @@ export function storeCertificate(core: Core, certificate: QuorumCertificate): bo
 
 /** Counts the votes inside a certificate: some may be new here, or prove equivocation. */
 export function countSignatures(turn: Turn, certificate: QuorumCertificate): void {
-  const { kind, view, digest, outcome, signatures } = certificate
-  for (const { signer, signature } of signatures) {
-    if (signer !== turn.core.config.self) countVote(turn, { kind, view, digest, outcome, signer, signature })
+  for (const { signer, signature } of certificate.signatures) {
+    if (signer !== turn.core.config.self) countVote(turn, voteOf(certificate, signer, signature))
   }
 }
 
