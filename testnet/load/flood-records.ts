@@ -28,7 +28,7 @@ export class FloodRecords {
 
   constructor(files: NetworkFiles) {
     this.#signer = genesisSigner(files, floodClient)
-    this.#bank = certificateOf(files, 'bank')
+    this.#bank = certificateOf(this.#signer.genesis, 'bank')
   }
 
   /** Payments of one token each. Validators have to check both signatures of each. */

@@ -4,7 +4,7 @@ import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { readGenesis, readIdentity } from '../../node/config.ts'
 import { assert } from '../../proto/errors.ts'
-import { genesisHash } from '../../proto/genesis.ts'
+import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import type { NetworkFiles } from '../network/folders.ts'
@@ -18,8 +18,8 @@ export interface GenesisClient {
 }
 
 /** Fingerprint of a member's certificate in genesis. */
-export function certificateOf(files: NetworkFiles, name: string): Digest {
-  const member = readGenesis(files.genesisFile).members.find(candidate => candidate.name === name)
+export function certificateOf(genesis: Genesis, name: string): Digest {
+  const member = genesis.members.find(candidate => candidate.name === name)
   assert(member, `the genesis of an experiment names ${name}`)
   return member.certificate.fingerprint
 }
@@ -28,10 +28,10 @@ export function certificateOf(files: NetworkFiles, name: string): Digest {
 export function genesisSigner(
   files: NetworkFiles,
   name: string,
-): Pick<GenesisClient, 'key' | 'heading'> & { readonly seed: Uint8Array } {
+): Pick<GenesisClient, 'key' | 'heading'> & { readonly seed: Uint8Array; readonly genesis: Genesis } {
   const { seed, key } = readIdentity(path.join(files.clientsFolder, name, 'key.json'))
-  const network = genesisHash(readGenesis(files.genesisFile))
-  return { seed, key, heading: { network, signer: certificateOf(files, name) } }
+  const genesis = readGenesis(files.genesisFile)
+  return { seed, key, genesis, heading: { network: genesisHash(genesis), signer: certificateOf(genesis, name) } }
 }
 
 /** Connects a client to the validators of the peers file. */
@@ -40,6 +40,6 @@ export async function openGenesisClient(
   name: string,
   peersFile: string = files.peersFile,
 ): Promise<GenesisClient> {
-  const { seed, ...signer } = genesisSigner(files, name)
-  return { name, ...signer, ledger: await connectLedger({ genesis: readGenesis(files.genesisFile), seed, peersFile }) }
+  const { seed, genesis, ...signer } = genesisSigner(files, name)
+  return { name, ...signer, ledger: await connectLedger({ genesis, seed, peersFile }) }
 }
