@@ -158,9 +158,10 @@ function parse(der: Uint8Array): Certificate {
   const publicKey = publicKeyOfSpki(spki!)
   const fault = publicKeyFault(publicKey)
   if (fault !== undefined) refuse(`its key is not ${fault}`)
-  const name = /^CN=([^,]*)/.exec(nameOf(subject!))?.[1] ?? ''
+  const subjectName = nameOf(subject!)
+  const name = /^CN=([^,]*)/.exec(subjectName)?.[1] ?? ''
   const role = roleOf(extensions.get(roleExtension))
-  if (nameOf(subject!) !== subjectOf(name, role)) refuse(`its subject is not ${subjectOf(name, role)}`)
+  if (subjectName !== subjectOf(name, role)) refuse(`its subject is not ${subjectOf(name, role)}`)
   checkConstraints(extensions, role)
   const replacedKeys = replacedKeysOf(extensions.get(replacedKeysExtension), role, toHex(publicKey))
   const serialNumber = toHex(contentOf(serial!, 0x02))
