@@ -1,5 +1,5 @@
-// Creates the certificates that certificates.ts reads. Apart from it, because the library takes longer to load than most
-// commands take to run.
+// Creates the certificates that certificates.ts reads. A file of its own, so that commands that only read
+// certificates do not wait for the library to load.
 import 'reflect-metadata'
 import * as x509 from '@peculiar/x509'
 import { bytesEqual, fromHex, toHex } from './bytes.ts'
