@@ -51,6 +51,13 @@ describe.each(Object.keys(arbitraryRecords) as RecordKind[])('%s', kind => {
       expectNoPrefix(decodeRecord, bytes)
     }
   })
+
+  it('is malformed wherever its content is cut short', () => {
+    const { record, signature } = signRecord(fc.sample(arbitrary, { numRuns: 1, seed: 7 })[0]!, key)
+    const content = recordContent(record)
+    for (let length = 0; length < content.length; length++)
+      expect(decoded(decodeRecord, concatBytes(content.subarray(0, length), signature))).toEqual({ code: 'malformed' })
+  })
 })
 
 it('reads or refuses random bytes, and never crashes', () => {

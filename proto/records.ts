@@ -176,7 +176,7 @@ function writeGroups(writer: Writer, groups: readonly TokenGroup[]): void {
 
 function readGroups(reader: Reader): TokenGroup[] {
   const count = reader.u16()
-  if (count > limits.blockGroups || count * groupBytes > reader.remaining)
+  if (count > limits.blockGroups)
     throw new MupibError('too_large', `${count} token groups where at most ${limits.blockGroups} are allowed`)
   const groups: TokenGroup[] = []
   for (let i = 0; i < count; i++) groups.push(readGroup(reader))
