@@ -1,11 +1,12 @@
 // Four validators in one process with real sockets and stores: what clients get from them.
+
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { fromHex } from '../proto/bytes.ts'
 import { validatorKeys } from '../proto/genesis.ts'
 import { type Domain, domains } from '../proto/hash.ts'
-import { nodeCrypto } from '../proto/platform.ts'
 import { verifyBlock } from '../proto/proof.ts'
 import type { SignedRecord } from '../proto/records.ts'
+import { sodium } from '../proto/sodium.ts'
 import type { ShownBlock } from './monitoring/http.ts'
 import { events, TestNetwork } from './testing/network.ts'
 import { until } from './testing/p2p.ts'
@@ -109,10 +110,10 @@ describe('records', () => {
     const blocks = tokens.map(token => collector.block('ida', [[token]]))
     // one of them has reached a validator with a signature of its own
     await (await session('mallory', 0)).hand(blocks[7]!)
-    const verify = vi.spyOn(nodeCrypto!, 'verify')
+    const verify = vi.spyOn(sodium!, 'crypto_sign_verify_detached')
     const answers = await Promise.all(blocks.map(block => auditor.submit(block)))
     await net.reach(Math.max(...answers.map(({ height }) => height)))
-    const messages = verify.mock.calls.map(([, message]) => Buffer.from(message as Uint8Array).toString('latin1'))
+    const messages = verify.mock.calls.map(([, message]) => Buffer.from(message).toString('latin1'))
     verify.mockRestore()
     const checksOf = (domain: Domain) => messages.filter(message => message.startsWith(`${domains[domain]}\0`)).length
     expect(answers.flatMap(verdictsOf)).toEqual(tokens.map(() => '11'))

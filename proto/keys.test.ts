@@ -1,4 +1,4 @@
-// Ed25519: the verifiers of nodes (node:crypto) and browsers (@noble) against RFC 8032, each other, and the inputs on
+// Ed25519: the verifiers of nodes (libsodium) and browsers (@noble) against RFC 8032, each other, and the inputs on
 // which their libraries differ.
 import * as crypto from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'
@@ -6,16 +6,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { bytesOfHex, concatBytes, toHex } from './bytes.ts'
 import { type Domain, domainPrefix, domains } from './hash.ts'
-import {
-  isSmallOrder,
-  publicKeyOfSpki,
-  sign,
-  signingKeyFromSeed,
-  signUntagged,
-  spkiOf,
-  verify,
-  verifyUntagged,
-} from './keys.ts'
+import { publicKeyOfSpki, sign, signingKeyFromSeed, signUntagged, spkiOf, verify, verifyUntagged } from './keys.ts'
 import { publicKeyFault } from './public-key.ts'
 import { keyOf } from './testing/fixtures.ts'
 import { importOutsideNode } from './testing/outside-node.ts'
@@ -57,6 +48,10 @@ const challenge = (...parts: Uint8Array[]): bigint =>
         .digest(),
     ),
   ) % order
+
+/** A point of order 8. A check can miss some of its multiples and catch the others. */
+const torsion = ed25519.Point.fromHex('26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc05')
+const torsionMultiples = [1n, 2n, 3n, 4n, 5n, 6n, 7n]
 
 describe('both verifiers', () => {
   it.each(rfc8032)('accept the vectors of RFC 8032 (%s)', (seed, publicKey, message, signature) => {
@@ -116,18 +111,17 @@ describe('both verifiers', () => {
     }
   })
 
-  // The two libraries differ here: OpenSSL checks sB = R + kA, noble the same times the cofactor 8. A signer who adds
+  // The two libraries differ here: libsodium checks sB = R + kA, noble the same times the cofactor 8. A signer who adds
   // a point of small order to R makes a signature that only noble takes; our verifiers must not.
-  it('agree to refuse an R with a torsion component, which @noble alone accepts', () => {
+  it.each(torsionMultiples)('agree to refuse an R with torsion component %s, which @noble alone accepts', multiple => {
     const seed = new Uint8Array(32).fill(9)
     const key = signingKeyFromSeed(seed)
     const { scalar } = ed25519.utils.getExtendedPublicKey(seed)
     const message = Buffer.from('x')
     const tagged = concatBytes(domainPrefix('finalize'), message)
-    const torsion = ed25519.Point.fromHex('26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc05')
     expect(torsion.isSmallOrder()).toBe(true)
     const nonce = 12345n
-    const r = ed25519.Point.BASE.multiply(nonce).add(torsion).toBytes()
+    const r = ed25519.Point.BASE.multiply(nonce).add(torsion.multiply(multiple)).toBytes()
     const k = challenge(r, key.publicKey, tagged)
     const signature = concatBytes(r, littleEndian((nonce + k * scalar) % order))
     expect(ed25519.verify(signature, tagged, key.publicKey, { zip215: false })).toBe(true)
@@ -137,9 +131,7 @@ describe('both verifiers', () => {
 })
 
 describe('keys that must not be registered', () => {
-  // Signatures that satisfy OpenSSL's equation sB = R + kA with a key or an R of small order. OpenSSL 3.0 takes them,
-  // 3.5 does not, so `verify` has to refuse them itself.
-  const torsion = ed25519.Point.fromHex('26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc05')
+  // Signatures that satisfy sB = R + kA with a key or an R of small order. Some libraries accept them.
   const smallPoints = Array.from({ length: 8 }, (_, i) =>
     i === 0 ? ed25519.Point.ZERO : torsion.multiplyUnsafe(BigInt(i)),
   )
@@ -161,7 +153,6 @@ describe('keys that must not be registered', () => {
   }
 
   it('small order, in all 14 encodings: a signature fits without a secret', () => {
-    expect(smallPoints.every(point => isSmallOrder(point.toBytes()))).toBe(true)
     const canonical = smallPoints.map((point, i) => ({ bytes: point.toBytes(), i }))
     const [zeroX, minusOne] = [canonical[0]!, canonical[4]!]
     const others = [
@@ -177,7 +168,6 @@ describe('keys that must not be registered', () => {
     expect(new Set([...canonical, ...others].map(({ bytes }) => toHex(bytes))).size).toBe(14)
     for (const { bytes, i } of [...canonical, ...others]) {
       const { message, signature } = forge(bytes, BigInt(i), 0n)
-      expect(isSmallOrder(bytes)).toBe(true)
       expect(publicKeyFault(bytes)).toBeDefined()
       refusedByBoth(message, bytes, signature)
     }
@@ -197,13 +187,6 @@ describe('keys that must not be registered', () => {
     }
   })
 
-  it('no honest key or signature is of small order', () => {
-    for (let i = 0; i < 200; i++) {
-      const key = keyOf(`honest ${i}`)
-      expect(isSmallOrder(key.publicKey) || isSmallOrder(sign('finalize', key.publicKey, key))).toBe(false)
-    }
-  })
-
   it.each([
     ['order 2', 'ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f'],
     ['order 4', '0000000000000000000000000000000000000000000000000000000000000000'],
@@ -217,9 +200,8 @@ describe('keys that must not be registered', () => {
     expect(publicKeyFault(bytesOfHex(hex))).toBeDefined()
   })
 
-  it('a key of mixed order', () => {
-    const torsion = ed25519.Point.fromHex('26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc05')
-    const mixed = ed25519.Point.fromBytes(keyOf('a').publicKey).add(torsion).toBytes()
+  it.each(torsionMultiples)('a key with torsion component %s', multiple => {
+    const mixed = ed25519.Point.fromBytes(keyOf('a').publicKey).add(torsion.multiply(multiple)).toBytes()
     expect(publicKeyFault(mixed)).toBe('an Ed25519 key in the prime-order subgroup')
     expect(publicKeyFault(keyOf('a').publicKey)).toBeUndefined()
   })

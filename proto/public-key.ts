@@ -2,25 +2,14 @@
 // section 5.1.3). Verifiers differ on all other keys, and validators that disagree would split the ledger.
 
 import { ed25519 } from '@noble/curves/ed25519.js'
-import { toLatin1 } from './bytes.ts'
 import { publicKeyBytes } from './keys.ts'
-
-// The same few keys stand in genesis and in certificates, and each check takes a millisecond; ten in a new process.
-const good = new Set<string>()
-const goodMax = 4_096
+import { sodium } from './sodium.ts'
 
 /** Returns why a key must not be registered, or undefined. */
 export function publicKeyFault(publicKey: Uint8Array): string | undefined {
-  const name = toLatin1(publicKey)
-  if (good.has(name)) return undefined
-  const fault = faultOf(publicKey)
-  if (good.size >= goodMax) good.clear()
-  if (fault === undefined) good.add(name)
-  return fault
-}
-
-function faultOf(publicKey: Uint8Array): string | undefined {
   if (publicKey.length !== publicKeyBytes) return 'an Ed25519 public key of 32 bytes'
+  // much faster than what follows, but gives no reason
+  if (sodium?.crypto_core_ed25519_is_valid_point(publicKey)) return undefined
   try {
     const point = ed25519.Point.fromBytes(publicKey)
     if (!point.isSmallOrder() && point.isTorsionFree()) return undefined

@@ -1,5 +1,5 @@
 // Signed requests and replies over a real socket: who may ask, and that nobody in between can change anything.
-import crypto from 'node:crypto'
+
 import Fastify, { type FastifyInstance } from 'fastify'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import type { Certificate } from '../../proto/certificates.ts'
@@ -8,6 +8,7 @@ import { zeroDigest } from '../../proto/hash.ts'
 import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import type { Role } from '../../proto/records.ts'
+import { sodium } from '../../proto/sodium.ts'
 import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { signedCall } from './http.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
@@ -264,7 +265,7 @@ describe('a signed reply', () => {
 
 describe('a code', () => {
   it('takes the place of all signatures once the service has answered, until its key changes', async () => {
-    const signed = vi.spyOn(crypto, 'sign')
+    const signed = vi.spyOn(sodium!, 'crypto_sign_detached')
     const caller = as(alice)
     const ask = async (): Promise<number> => {
       signed.mockClear()

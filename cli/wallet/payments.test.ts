@@ -1,6 +1,5 @@
 // Payments between a wallet, a till, the real auditor and the real bank.
 
-import crypto from 'node:crypto'
 import * as fs from 'node:fs'
 import { type IncomingMessage, Server } from 'node:http'
 import * as path from 'node:path'
@@ -9,6 +8,7 @@ import type { LevelDatabase } from '../../node/storage/level-database.ts'
 import { copyStore } from '../../node/storage/level-database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { dyingAt, kept, PartyWorld } from '../testing/party-world.ts'
@@ -68,7 +68,10 @@ describe('a payment at the real auditor', () => {
     await auditor.outbox.settled()
     const store = auditor.context.store.database as LevelDatabase
     const before = store.batchNumber
-    const [signed, verified] = [vi.spyOn(crypto, 'sign'), vi.spyOn(crypto, 'verify')]
+    const [signed, verified] = [
+      vi.spyOn(sodium!, 'crypto_sign_detached'),
+      vi.spyOn(sodium!, 'crypto_sign_verify_detached'),
+    ]
     const emitted = vi.spyOn(Server.prototype, 'emit')
     const written = disks.map(disk => vi.spyOn(disk, 'write'))
     await wallet.pay(newspaper('kiosk', 5n))

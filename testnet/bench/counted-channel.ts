@@ -91,14 +91,13 @@ class Counter {
     },
   }
 
-  /** Every signature takes the handle of its key once. */
-  key({ publicKey, handle }: SigningKey): SigningKey {
-    const made = (): void => this.#add('signatures made')
+  /** Every signature asks for the secret once. */
+  key({ publicKey, secret }: SigningKey): SigningKey {
     return {
       publicKey,
-      get handle() {
-        made()
-        return handle
+      secret: () => {
+        this.#add('signatures made')
+        return secret()
       },
     }
   }

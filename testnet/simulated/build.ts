@@ -42,7 +42,7 @@ const forOurs: Readonly<Record<string, string>> = {
   pino: 'pino.ts',
   'prom-client': 'prom-client.ts',
   'node/storage/level-database.ts': 'level-database.ts',
-  'proto/platform.ts': 'platform.ts',
+  'proto/sodium.ts': 'sodium.ts',
   'testnet/experiments/real/disks.ts': 'disks.ts',
   'testnet/experiments/real/faults/machine.ts': 'fault-machine.ts',
   'testnet/experiments/real/store-files.ts': 'store-files.ts',

@@ -1,5 +1,5 @@
 // What computing costs in simulated worlds whose processors are counted.
-import type { domains } from '../../proto/hash.ts'
+import { domainPrefix } from '../../proto/hash.ts'
 import { currentLife } from './scheduler.ts'
 
 /**
@@ -12,10 +12,7 @@ const costsMs = { packet: 0.12, kilobyte: 0.06, check: 0.12 } as const
 export const chargePacket = (bytes: number): void =>
   currentLife()?.work(costsMs.packet + (bytes / 1_000) * costsMs.kilobyte)
 
-// Spelled out, because proto/hash.ts builds on the module that calls this one.
-const insideRecords = (
-  ['mupib/1/token-signature', 'mupib/1/payload-signature'] satisfies (typeof domains)[keyof typeof domains][]
-).map(tag => Buffer.from(tag))
+const insideRecords = [domainPrefix('tokenSignature'), domainPrefix('payloadSignature')]
 
 /** Charges a validator for checking a token's or a holder's signature. Honest load causes next to none, so packets do not cover them. */
 export function chargeCheck(message: Uint8Array): void {

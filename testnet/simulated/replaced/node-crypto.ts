@@ -1,8 +1,7 @@
 // node:crypto and the global `crypto` of the simulated build: what is random follows from the seed, for each process apart.
 
 import * as real from 'node:crypto'
-import { chargeCheck } from '../costs.ts'
-import { currentRandom, currentScheduler } from '../scheduler.ts'
+import { currentRandom } from '../scheduler.ts'
 
 export * from 'node:crypto'
 
@@ -57,51 +56,4 @@ const remembered =
 export const createPrivateKey = remembered('private', real.createPrivateKey)
 export const createPublicKey = remembered('public', real.createPublicKey)
 
-// Most simulated worlds sign with hashes over the public key and the message: a forger who knows no better is found out as well, and half of the
-// processor time was spent on signatures.
-
-const seeds = new WeakMap<real.KeyObject, readonly [number, number]>()
-
-/** The same for both halves of a key. */
-function seedOf(key: real.KeyObject): readonly [number, number] {
-  const known = seeds.get(key)
-  if (known) return known
-  const half = key.type === 'private' ? real.createPublicKey(key) : key
-  const digest = real
-    .createHash('sha256')
-    .update(half.export({ format: 'der', type: 'spki' }))
-    .digest()
-  const seed = [digest.readInt32LE(0), digest.readInt32LE(4)] as const
-  seeds.set(key, seed)
-  return seed
-}
-
-/** 64 bits of hash, spread over the length of a signature. */
-function hashedSignature(message: Uint8Array, key: real.KeyObject): Buffer {
-  let [a, b] = seedOf(key)
-  for (let i = 0; i < message.length; i++) {
-    a = Math.imul(a ^ message[i]!, 0x01000193)
-    b = Math.imul((b << 5) ^ (b >>> 27) ^ message[i]!, 0x2c1b3c6d)
-  }
-  const signature = Buffer.allocUnsafe(64)
-  for (let i = 0; i < 64; i += 4) {
-    a = Math.imul(a ^ (a >>> 15) ^ b, 0x735a2d97)
-    b = Math.imul(b ^ (b >>> 13) ^ a, 0x21f0aaad)
-    signature.writeInt32LE(a ^ (b >>> 16), i)
-  }
-  // a record's last byte tells a signature of its own from a shared one, as Ed25519 leaves its top bits free
-  signature[63]! &= 15
-  return signature
-}
-
-export function sign(algorithm: null, message: Uint8Array, key: real.KeyObject): Buffer {
-  return currentScheduler()?.signsWithHashes ? hashedSignature(message, key) : real.sign(algorithm, message, key)
-}
-
-export function verify(algorithm: null, message: Uint8Array, key: real.KeyObject, signature: Uint8Array): boolean {
-  chargeCheck(message)
-  if (!currentScheduler()?.signsWithHashes) return real.verify(algorithm, message, key, signature)
-  return hashedSignature(message, key).equals(signature)
-}
-
-export default { ...real, createPrivateKey, createPublicKey, randomBytes, randomInt, randomUUID, sign, verify }
+export default { ...real, createPrivateKey, createPublicKey, randomBytes, randomInt, randomUUID }

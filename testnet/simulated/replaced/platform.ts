@@ -1,3 +1,0 @@
-// proto/platform.ts of the simulated build.
-export * from '../../../proto/platform.ts'
-export * as nodeCrypto from './node-crypto.ts'

@@ -1,0 +1,43 @@
+// proto/sodium.ts of the simulated build. Most simulated worlds sign with hashes over the public key and the message: a
+// forger who knows no better is found out as well, and half of the processor time was spent on signatures.
+import { sodium as installed, type Sodium } from '../../../proto/sodium.ts'
+import { chargeCheck } from '../costs.ts'
+import { currentScheduler } from '../scheduler.ts'
+
+const real = installed!
+
+/** 64 bits of hash, spread over the length of a signature. */
+function hashedSignature(message: Uint8Array, publicKey: Uint8Array): Buffer {
+  let [a, b] = [1, 2]
+  for (const bytes of [publicKey, message])
+    for (let i = 0; i < bytes.length; i++) {
+      a = Math.imul(a ^ bytes[i]!, 0x01000193)
+      b = Math.imul((b << 5) ^ (b >>> 27) ^ bytes[i]!, 0x2c1b3c6d)
+    }
+  const signature = Buffer.allocUnsafe(64)
+  for (let i = 0; i < 64; i += 4) {
+    a = Math.imul(a ^ (a >>> 15) ^ b, 0x735a2d97)
+    b = Math.imul(b ^ (b >>> 13) ^ a, 0x21f0aaad)
+    signature.writeInt32LE(a ^ (b >>> 16), i)
+  }
+  // a record's last byte tells a signature of its own from a shared one, as Ed25519 leaves its top bits free
+  signature[63]! &= 15
+  return signature
+}
+
+export const sodium: Sodium = {
+  ...real,
+
+  crypto_sign_detached(signature, message, secretKey) {
+    // a secret key is the seed followed by the public key
+    if (currentScheduler()?.signsWithHashes) signature.set(hashedSignature(message, secretKey.subarray(32)))
+    else real.crypto_sign_detached(signature, message, secretKey)
+  },
+
+  crypto_sign_verify_detached(signature, message, publicKey) {
+    chargeCheck(message)
+    return currentScheduler()?.signsWithHashes
+      ? hashedSignature(message, publicKey).equals(signature)
+      : real.crypto_sign_verify_detached(signature, message, publicKey)
+  },
+}
