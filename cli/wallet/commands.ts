@@ -201,7 +201,7 @@ function addRecover(user: Command): void {
       user.command('recover').description('find out what became of everything that is open; free what may be freed'),
     ).action((options: UserOptions, command: Command) =>
       withWallet(command, options, async (wallet, output) => {
-        const { outcomes, problem } = await wallet.recover()
+        const { outcomes, problem } = await wallet.recover(true)
         const rows = await Promise.all(outcomes.map(outcomeJson))
         const result = { entries: rows, balance: wallet.balance(), ...(problem ? { problem: problem.toJSON() } : {}) }
         output.result(result, () => `${outcomeTable(rows)}${problem ? `\n${problem.message}` : ''}`)

@@ -4,8 +4,7 @@ import * as fs from 'node:fs'
 import { type IncomingMessage, Server } from 'node:http'
 import * as path from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import type { LevelDatabase } from '../../node/storage/level-database.ts'
-import { copyStore } from '../../node/storage/level-database.ts'
+import { copyStore, type LevelDatabase } from '../../node/storage/level-database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { sodium } from '../../proto/sodium.ts'
@@ -210,19 +209,38 @@ describe('killed anywhere', () => {
 })
 
 describe('a wallet whose folder is an old copy', () => {
-  it('does not pay with tokens that were given back since', async () => {
-    const { world } = await setUp(3)
+  /** Returns a wallet with ten tokens that lacks what it did `since`. */
+  async function oldCopy(since: (wallet: Wallet) => Promise<unknown>): Promise<Wallet> {
+    const { world } = await setUp(8)
     await world.till('kiosk')
-    const wallet = await world.wallet('alice', 10)
+    const wallet = await world.wallet('alice', 20)
     await wallet.withdraw(10)
     const { dir, store, network } = wallet.home
     await copyStore(store, `${store}.old`, Buffer.from(network, 'hex'))
-    await wallet.returnTokens(1)
+    await since(wallet)
     await wallet.close()
     fs.rmSync(store, { recursive: true })
     fs.renameSync(`${store}.old`, store)
-    const old = await world.openWallet(dir)
+    return world.openWallet(dir)
+  }
+
+  it('does not pay with tokens that were given back since, also if older ones were pledged then', async () => {
+    const old = await oldCopy(async wallet => {
+      await wallet.book.apply({ type: 'pledge', to: 'ab'.repeat(32), tokens: wallet.book.freeTokens().slice(0, 1) })
+      await wallet.returnTokens(1)
+    })
     await expect(old.pay(newspaper('kiosk', 3n))).rejects.toMatchObject({ code: 'store_behind' })
+  })
+
+  it('does not give back tokens that were spent since', async () => {
+    const old = await oldCopy(wallet => wallet.pay(newspaper('kiosk', 3n)))
+    await expect(old.returnTokens()).rejects.toMatchObject({ code: 'store_behind' })
+  })
+
+  it('gets the tokens of a withdrawal that it lacks, and doubts them all', async () => {
+    const old = await oldCopy(wallet => wallet.withdraw(10))
+    expect((await old.recover(true)).problem).toMatchObject({ code: 'too_early' })
+    expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 20 })
   })
 
   it('signs nothing, finds out what it has left, and is charged with nothing', async () => {

@@ -23,32 +23,37 @@ const bankPatienceMs = 1_000
  * asking the auditor throws.
  */
 export async function refuseOldCopy(parties: Counterparties, home: WalletHome, book: WalletBook): Promise<void> {
-  const atBank = lacksReturn(parties, home, book).catch(() => false)
+  const atBank = lacksReturn(parties, home, book)
   const [hasPaid, hasReturned] = await Promise.all([lacksPayment(parties, home, book), atMost(bankPatienceMs, atBank)])
   if (!hasPaid && !hasReturned) return
+  const unchecked = await doubtTokens(book)
+  const known = hasPaid ? `${home.own.auditor} knows a payment` : `${home.own.bank} knows a use of tokens`
+  throw new MupibError('store_behind', `${known} that this wallet lacks: its store is an old copy`, {
+    hint: 'mupib user recover finds out which tokens are left',
+    unchecked,
+  })
+}
+
+/** Treats the store as restored just now. Returns how many tokens became unchecked. */
+async function doubtTokens(book: WalletBook): Promise<number> {
   let backedUpAt = 0
   for await (const { time } of book.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
   const free = book.freeTokens()
   await book.apply({ type: 'doubt', tokens: free }, [book.store.putRestoration({ restoredAt: Date.now(), backedUpAt })])
-  const known = hasPaid ? `${home.own.auditor} knows a payment` : `${home.own.bank} knows a use of tokens`
-  throw new MupibError('store_behind', `${known} that this wallet lacks: its store is an old copy`, {
-    hint: 'mupib user recover finds out which tokens are left',
-    unchecked: free.length,
-  })
+  return free.length
 }
 
-/** Returns take the oldest tokens first, so the oldest that could be spent stands for all. */
+/** Returns take the oldest tokens first. One token cannot stand for all, because it may have been pledged then. */
 async function lacksReturn(parties: Counterparties, { members }: WalletHome, book: WalletBook): Promise<boolean> {
   const now = Date.now()
-  const [oldest] = book
-    .freeTokens()
-    .filter(({ group }) => group.payBy > now)
-    .sort(byAge)
-  if (!oldest) return false
-  const serial = serialText(members, oldest.group.bank, oldest.group.publication, oldest.index)
-  const states = await statesAt((method, path, body) => parties.bank(method, path, body), [serial])
-  // this very wallet may have returned it meanwhile
-  return states.get(serial) !== 'unknown' && book.tokens.get(tokenName(oldest))?.state.kind === 'free'
+  const spendable = book.freeTokens().filter(({ group }) => group.payBy > now)
+  const oldest = spendable.sort(byAge).slice(0, askedMax)
+  const serials = oldest.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
+  // whatever a bank answers instead, it must not stop a payment
+  const states = await statesAt((method, path, body) => parties.bank(method, path, body), serials).catch(() => {})
+  // this very wallet may have used it meanwhile
+  const isFree = (token: OwnToken): boolean => book.tokens.get(tokenName(token))?.state.kind === 'free'
+  return !!states && oldest.some((token, at) => states.get(serials[at]!) !== 'unknown' && isFree(token))
 }
 
 async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, book: WalletBook): Promise<boolean> {
@@ -73,12 +78,14 @@ interface KnownOrder {
   readonly publication: number
 }
 
-/** Stores orders that the bank knows and the wallet does not, as open ones. Throws what asking throws. */
+/**
+ * Stores orders that the bank knows and the wallet does not, as open ones. Such an order shows that the store is an old
+ * copy. Throws what asking throws.
+ */
 export async function findOrders(
   parties: Counterparties,
   { members, own }: WalletHome,
   book: WalletBook,
-  { restoredAt }: Restoration,
 ): Promise<void> {
   const { orders } = await parties.bank<{ orders: readonly KnownOrder[] }>('GET', '/withdrawals')
   const known = new Set<string>()
@@ -89,6 +96,8 @@ export async function findOrders(
     // a backup has tokens without the orders that brought them
     const hasTokens = certificates.some(({ fingerprint }) => book.store.hasGroup(fingerprint, publication))
     if (known.has(order) || hasTokens) continue
+    if (!book.store.restoration()) await doubtTokens(book)
+    const { restoredAt } = book.store.restoration()!
     const number = book.nextNumber()
     await book.note({ kind: 'withdrawal', number, time: restoredAt, order, count, publication: undefined })
   }

@@ -303,21 +303,21 @@ export class Wallet {
   /**
    * Continues everything that is open: orders, payments, returns, tokens of a restored wallet. Returns how far each
    * came, and why restored tokens are still unchecked. Only an auditor's signed answer frees tokens.
+   * @param mayBeOld also ask the bank for orders that the store lacks
    */
-  async recover(): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
+  async recover(
+    mayBeOld = this.restoration !== undefined,
+  ): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
     await this.#news.refresh()
-    const lost = await this.#findOrders().then(() => undefined, toMupibError)
+    const lost = mayBeOld
+      ? await findOrders(this.#parties, this.home, this.book).then(() => undefined, toMupibError)
+      : undefined
     const outcomes = await Promise.all(this.book.openEntries.map(entry => this.#recoverEntry(entry)))
     // returns that came of them
     const began = this.book.openEntries.filter(({ number }) => !outcomes.some(({ entry }) => entry.number === number))
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
     const problem = await this.checkRestored().then(() => undefined, toMupibError)
     return { outcomes, problem: problem ?? lost }
-  }
-
-  /** Finds orders that the wallet made after the copy from which it was restored. */
-  async #findOrders(): Promise<void> {
-    if (this.restoration) await findOrders(this.#parties, this.home, this.book, this.restoration)
   }
 
   #recoverEntry(entry: Entry): Promise<Outcome> {
@@ -358,8 +358,16 @@ export class Wallet {
     return this.#hear(told, await this.#parties.auditor(auditor, 'GET', `/payments/${digest}?wait=1`))
   }
 
-  /** Returns free tokens to the bank: `count` of them, earliest pay-by date first; all by default. */
+  /**
+   * Returns free tokens to the bank: `count` of them, earliest pay-by date first; all by default. Throws
+   * `insufficient_tokens`, and `store_behind` if the wallet's store is an old copy.
+   */
   async returnTokens(count?: number): Promise<readonly Outcome<ReturnEntry>[]> {
+    const before = this.restoration?.restoredAt
+    await this.#checkStore().catch(error => {
+      // Only the wallet's own finding counts: an auditor must not hold back its users' money, by silence or by an error.
+      if (this.restoration?.restoredAt !== before) throw error
+    })
     const entries = await beginReturns(this.home, this.book, count)
     return Promise.all(entries.map(entry => this.#once(entry, () => finishReturn(this.#parties, this.book, entry))))
   }
