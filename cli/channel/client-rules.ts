@@ -4,8 +4,9 @@
 // CC2 Payment i is made only if at most `ahead` - 1 earlier units are still unserved. With `ahead` 1 the client risks
 //    at most one unit, and each payment acknowledges the service before it.
 // CC3 After every connection the client reports what it has paid and received, the vendor what it holds, and the
-//    client sends what is missing. If the vendor holds more than the client's store knows of, the store is an old
-//    copy, and nothing is ever signed in this channel again.
+//    client sends what is missing. If the vendor shows a word of the chain beyond what the client's store knows of,
+//    the store is an old copy, and nothing is ever signed in this channel again. So after every start, the client
+//    waits for the vendor's answer before it pays.
 // CC4 Service is accepted in order and only if paid for. Repeated units are dropped.
 // CC5 A close is at the last payment made, because signing less would contradict it. It is on disk before it leaves,
 //    and no payment follows it.
@@ -15,6 +16,7 @@
 //    signs the same.
 // CC8 If the vendor is silent, the client closes alone, early enough before expiry to reach the ledger in time.
 
+import { bytesEqual } from '../../proto/bytes.ts'
 import { type ChannelClaim, signClose, verifyClose } from '../../proto/channel/claims.ts'
 import {
   lockedMessage,
@@ -64,12 +66,12 @@ export interface ClientState {
   readonly served: number
   /** True once the vendor has answered `hello` on this connection. */
   readonly isAnswered: boolean
-  /** The last payments, made while there was no answer: the vendor cannot hold them. */
-  readonly unsent: number
+  /** True once it has done so on any connection, without showing the store to be an old copy. */
+  readonly isCurrent: boolean
 }
 
 /** Why the client does not pay or close now, although nothing is wrong. */
-export type PayRefusal = 'too_far_ahead' | 'all_paid' | 'closing' | 'expired' | 'stopped'
+export type PayRefusal = 'no_answer' | 'too_far_ahead' | 'all_paid' | 'closing' | 'expired' | 'stopped'
 
 export type ClientEvent =
   | { readonly type: 'connected' }
@@ -102,7 +104,7 @@ export type ClientEffect =
   /** The vendor broke a rule or refuses a payment. */
   | { readonly type: 'fault'; readonly reason: ChannelRefusal | VendorFault }
 
-export type VendorFault = 'holds_more' | 'served_unpaid' | 'served_out_of_order' | 'bad_close'
+export type VendorFault = 'holds_more' | 'holds_unpaid' | 'served_unpaid' | 'served_out_of_order' | 'bad_close'
 
 export interface ClientStep {
   readonly state: ClientState
@@ -126,7 +128,7 @@ export function startPayment(context: ClientContext): SignedPayment {
 
 /** Creates the state after payment 0. */
 export function newClient(start: SignedPayment): ClientState {
-  return { phase: 'open', start: start.payment, last: start, made: 0, served: 0, isAnswered: false, unsent: 0 }
+  return { phase: 'open', start: start.payment, last: start, made: 0, served: 0, isAnswered: false, isCurrent: false }
 }
 
 /**
@@ -141,7 +143,7 @@ export function resumedClient(
   phase: ClientPhase,
 ): ClientState {
   const signed = { payment: last, secret: lockKey.sign(lockedMessage(last)) }
-  return { phase, start, last: signed, made: last.index, served, isAnswered: false, unsent: 0 }
+  return { phase, start, last: signed, made: last.index, served, isAnswered: false, isCurrent: false }
 }
 
 export function stepClient(context: ClientContext, state: ClientState, event: ClientEvent): ClientStep {
@@ -175,7 +177,7 @@ function pay(context: ClientContext, state: ClientState, item: Digest, now: numb
   const last = signPayment(contentOf(context, index, item), state.last.secret, context.lockKey, context.key)
   const { payment } = last
   return {
-    state: { ...state, last, made: index, unsent: state.isAnswered ? 0 : state.unsent + 1 },
+    state: { ...state, last, made: index },
     effects: [
       { type: 'persist', payment, served: state.served, phase: state.phase },
       // until the vendor answers `hello`, its index is unknown; the missing payments are sent then (CC3)
@@ -189,6 +191,7 @@ function payRefusal(context: ClientContext, state: ClientState, now: number): Pa
   if (state.phase !== 'open') return state.phase === 'stopped' ? 'stopped' : 'closing'
   if (isExpired(context, now)) return 'expired'
   if (state.made >= context.terms.paymentsMax) return 'all_paid'
+  if (!state.isCurrent) return 'no_answer'
   return state.made - state.served >= context.ahead ? 'too_far_ahead' : undefined
 }
 
@@ -196,7 +199,7 @@ function receive(context: ClientContext, state: ClientState, message: VendorMess
   if (state.phase === 'stopped') return still(state)
   switch (message.type) {
     case 'held':
-      return held(context, state, message.index)
+      return held(context, state, message.index, message.word)
     case 'served':
       return served(state, message.index, message.content)
     case 'refused':
@@ -207,8 +210,11 @@ function receive(context: ClientContext, state: ClientState, message: VendorMess
   }
 }
 
-function held(context: ClientContext, state: ClientState, index: number): ClientStep {
-  if (index > state.made - state.unsent) {
+function held(context: ClientContext, state: ClientState, index: number, word: Uint8Array): ClientStep {
+  if (index > state.made) {
+    // a stopped client cannot close, so a mere claim would lock up its deposit until expiry
+    if (index > context.terms.paymentsMax || !bytesEqual(word, context.word(index)))
+      return still(state, { type: 'fault', reason: 'holds_unpaid' })
     const stopped = { ...state, phase: 'stopped', isAnswered: false } as const
     const { served, phase } = stopped
     return still(stopped, { type: 'persist', served, phase }, { type: 'fault', reason: 'holds_more' })
@@ -216,7 +222,7 @@ function held(context: ClientContext, state: ClientState, index: number): Client
   const effects: ClientEffect[] = []
   if (index < state.made) effects.push({ type: 'resend', from: index + 1, to: state.made })
   if (state.phase === 'closing') effects.push({ type: 'send', message: closeMessage(context, state) })
-  return still({ ...state, isAnswered: true, unsent: 0 }, ...effects)
+  return still({ ...state, isAnswered: true, isCurrent: true }, ...effects)
 }
 
 function served(state: ClientState, index: number, content: Uint8Array): ClientStep {

@@ -39,6 +39,8 @@ export interface VendorPlace {
   readonly url: string
 }
 
+const waitForExpiry = 'what the vendor does not claim comes back after the channel has expired'
+
 const secretBytes = 32
 const placeBytesMax = 1_024
 
@@ -97,6 +99,8 @@ export interface ChannelClientOptions {
   readonly onUnit?: (unit: Unit) => void
   /** The vendor broke a rule or refuses something. */
   readonly onFault?: (reason: string) => void
+  /** The vendor has said what it holds, and the store lacks none of it. */
+  readonly onCurrent?: () => void
   /** The stream to the vendor broke; it reconnects by itself. */
   readonly onDown?: () => void
   /** Decides what to do; by default the rules of an honest client. */
@@ -271,6 +275,10 @@ export class ChannelClient {
     this.#turns.push({ event }).catch((error: Error) => this.#giveUp(error))
   }
 
+  #wayOut(): string {
+    return this.phase === 'stopped' ? `this store is an old copy; ${waitForExpiry}` : 'close alone'
+  }
+
   #giveUp(error: Error): void {
     for (const { reject } of [...this.#wanted.splice(0), ...this.#coming.values(), ...this.#closing.splice(0)])
       reject(error)
@@ -279,7 +287,8 @@ export class ChannelClient {
 
   /** Asks for as many payments as are allowed now. */
   #fill(): void {
-    const { made, served, phase } = this.#state
+    const { made, served, phase, isCurrent } = this.#state
+    if (phase === 'open' && !isCurrent) return
     while (this.#wanted.length > 0 && (phase !== 'open' || made + this.#asked - served < this.#context.ahead)) {
       const wanted = this.#wanted.shift()!
       this.#asked += 1
@@ -296,6 +305,7 @@ export class ChannelClient {
         this.#unheard -= 1
       }
       const step = (this.#options.step ?? stepClient)(this.#context, this.#state, event)
+      if (step.state.isCurrent && !this.#state.isCurrent) this.#options.onCurrent?.()
       this.#state = step.state
       effects.push(...step.effects.filter(({ type }) => !wanted || type !== 'refuse'))
       if (!wanted) continue
@@ -369,11 +379,11 @@ export class ChannelClient {
       case 'fault':
         this.#options.onFault?.(effect.reason)
         // includes those who wait for room, because there may never be any
-        this.#giveUp(new MupibError('refused', `the vendor does not go on: ${effect.reason}`, { hint: 'close alone' }))
+        this.#giveUp(new MupibError('refused', `the vendor does not go on: ${effect.reason}`, { hint: this.#wayOut() }))
         return
       case 'refuse':
         for (const { reject } of this.#closing.splice(0))
-          reject(new MupibError('refused', `not done: ${effect.reason}`))
+          reject(new MupibError('refused', `not done: ${effect.reason}`, { hint: waitForExpiry }))
         return
       case 'persist':
       case 'paid':

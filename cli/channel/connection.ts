@@ -8,7 +8,8 @@ import { toMupibError } from '../shared/errors.ts'
 import { ChannelClient, type ChannelClientOptions } from './client.ts'
 import type { WalletChannels } from './wallet-channels.ts'
 
-export interface ConnectionOptions extends Pick<ChannelClientOptions, 'ahead' | 'step' | 'onUnit' | 'onFault'> {
+export interface ConnectionOptions
+  extends Pick<ChannelClientOptions, 'ahead' | 'step' | 'onUnit' | 'onFault' | 'onCurrent'> {
   readonly onClaim?: ChannelClientOptions['onClaim']
   /** The vendor says that the channel is settled, so stop looking for the vendor. */
   readonly onSettled?: (error: unknown) => void

@@ -47,8 +47,8 @@ export type ClientMessage =
   | { readonly type: 'close'; readonly release: Release; readonly signature: Uint8Array }
 
 export type VendorMessage =
-  /** The last payment that the vendor has on disk. */
-  | { readonly type: 'held'; readonly index: number }
+  /** The last payment that the vendor has on disk, with its word of the chain as proof. */
+  | { readonly type: 'held'; readonly index: number; readonly word: Uint8Array }
   | { readonly type: 'served'; readonly index: number; readonly content: Uint8Array }
   | { readonly type: 'refused'; readonly index: number; readonly reason: ChannelRefusal }
   /** The vendor's signature on a joint close at `index`. */
@@ -78,7 +78,7 @@ export function encodeMessage(message: ClientMessage | VendorMessage): Uint8Arra
     case 'close':
       return writer.bytes(encodeRelease(message.release)).fixed(message.signature, signatureBytes).finish()
     case 'held':
-      return writer.u32(message.index).finish()
+      return writer.u32(message.index).fixed(message.word, 32).finish()
     case 'served':
       return writer.u32(message.index).bytes(message.content).finish()
     case 'refused':
@@ -119,7 +119,7 @@ export function decodeClientMessage(bytes: Uint8Array): ClientMessage {
 export function decodeVendorMessage(bytes: Uint8Array): VendorMessage {
   return whole<VendorMessage>(bytes, (reader, tag) => {
     const index = reader.count(limits.channelPayments)
-    if (tag === tags.held) return { type: 'held', index }
+    if (tag === tags.held) return { type: 'held', index, word: reader.fixed(32) }
     if (tag === tags.served) return { type: 'served', index, content: reader.bytes(channelLimits.contentBytes) }
     if (tag === tags.closed) return { type: 'closed', index, signature: reader.fixed(signatureBytes) }
     if (tag !== tags.refused) return undefined

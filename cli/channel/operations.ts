@@ -11,8 +11,7 @@ import { interruptible, unlessAborted } from '../shared/interrupt.ts'
 import type { VendorChannelShown } from '../vendor/channels.ts'
 import { openVendorHome, vendorFolder } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
-import { ChannelClient } from './client.ts'
-import { closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
+import { closeWithoutVendor, closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
 import type { Reputation } from './relays.ts'
 import { type ClientChannelShown, type OpeningOptions, WalletChannels } from './wallet-channels.ts'
 
@@ -103,15 +102,7 @@ async function closed(channels: WalletChannels, channel: Digest, alone: boolean)
 async function claimOf(channels: WalletChannels, channel: Digest, alone: boolean): Promise<ChannelClaim | undefined> {
   const stored = channels.store.progress(channel)?.claim
   if (stored) return stored
-  if (alone) {
-    const { store, home } = channels
-    const client = await ChannelClient.load({ store, channel, key: home.key, now: Date.now, onClaim: () => {} })
-    try {
-      return await client.closeAlone()
-    } finally {
-      await client.stop()
-    }
-  }
+  if (alone) return closeWithoutVendor(channels, channel)
   try {
     return await closeWithVendor(channels, channel)
   } catch (error) {

@@ -1,4 +1,5 @@
 // Pays in a channel at some rate, for a time or a number of payments, as `channel pay` does.
+
 import { constants, open } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { deadline } from '../../node/deadline.ts'
@@ -7,7 +8,8 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { percentile, rounded } from '../shared/statistics.ts'
-import type { ChannelClient, Unit } from './client.ts'
+import { atMost } from '../shared/timers.ts'
+import { ChannelClient, type Unit } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { ChannelConnection } from './connection.ts'
 import { channelLimits, isExpired } from './limits.ts'
@@ -52,6 +54,9 @@ const lastUnitsMs = 5_000
 
 /** How long a vendor may take to agree to a close, in milliseconds. */
 const agreementMs = 15_000
+
+/** How long a client that closes alone waits for each of the vendor's answers, in milliseconds. */
+const objectionMs = 2_000
 
 /**
  * Pays as the options say, until the channel is exhausted or the signal aborts. Throws `not_found`, `undecided`,
@@ -104,7 +109,7 @@ export async function closeWithVendor(channels: WalletChannels, channel: Digest)
     timeout.addEventListener('abort', () =>
       reject(
         new MupibError('timeout', 'the vendor does not answer', {
-          hint: 'mupib channel close --alone ends the channel without it',
+          hint: 'mupib channel close --alone ends the channel without it; if this wallet is an old copy, let it expire',
         }),
       ),
     )
@@ -114,6 +119,32 @@ export async function closeWithVendor(channels: WalletChannels, channel: Digest)
   } finally {
     await connection.stop()
   }
+}
+
+/**
+ * Ends a channel without its vendor's consent. A close from an old copy of the store would count as cheating, so the
+ * vendor first gets a moment to show what it holds (CC3). Throws `refused` for such a copy, and after expiry.
+ */
+export async function closeWithoutVendor(channels: WalletChannels, channel: Digest): Promise<ChannelClaim> {
+  const there = await atMost(
+    objectionMs,
+    channels.listening(channel).catch(() => {}),
+  )
+  if (there) {
+    let hear!: () => void
+    const heard = new Promise<void>(resolve => {
+      hear = resolve
+    })
+    const connection = await ChannelConnection.open(channels, channel, there.multiaddrs, {
+      onCurrent: hear,
+      onFault: hear,
+    })
+    await atMost(objectionMs, heard)
+    await connection.stop()
+  }
+  const { store, home } = channels
+  const client = await ChannelClient.load({ store, channel, key: home.key, now: Date.now, onClaim: () => {} })
+  return client.closeAlone().finally(() => client.stop())
 }
 
 class Run {

@@ -171,13 +171,10 @@ describe('a client', () => {
     expect(pair.tellClient({ type: 'close_alone', now: 0 })).toEqual(refused)
   })
 
-  it('notices that also if it has paid before the vendor answered (CC3)', () => {
+  it('pays nothing after a start until the vendor has answered (CC3)', () => {
     const pair = pairOf().pay(3)
     pair.client = resumedClient(pair.channel.client, pair.clientStored[0]!, pair.clientStored[2]!, 2, 'open')
-    pair.tellClient({ type: 'pay', item: 'ab'.repeat(32), now: 0 })
-    pair.connect()
-    pair.tellClient({ type: 'pay', item: noItem, now: 0 })
-    expect(pair.faults()).toEqual(['holds_more'])
+    expect(pair.tellClient({ type: 'pay', item: noItem, now: 0 })).toEqual([{ type: 'refuse', reason: 'no_answer' }])
   })
 
   it('takes service in order, once, and only what it paid (CC4)', () => {

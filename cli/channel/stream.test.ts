@@ -1,5 +1,5 @@
 // Client and vendor over real streams: accepted, paid, disconnected, crashed, resumed, closed.
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import { createHost, type Host } from '../../node/p2p/host.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'
@@ -274,14 +274,15 @@ describe('a channel over streams', () => {
   })
 
   it('waits for the ledger: nothing is taken of a channel before it is opened', async () => {
-    const world = new World()
+    const stateOf = vi.fn(() => world.state)
+    const world: World = new World({ stateOf })
     world.state = undefined
     await world.startVendor()
     await world.draft()
     await world.offer()
     await world.startClient()
     const unit = world.client.pay(noItem)
-    await expect.poll(() => world.client.made).toBe(1)
+    await expect.poll(() => stateOf.mock.calls.length).toBeGreaterThan(0)
     expect((await world.vendor.progress(world.channel))!.held).toBe(0)
     expect(world.served).toEqual([])
     world.state = 'open'
@@ -352,17 +353,16 @@ describe('a channel over streams', () => {
     await expect(world.client.pay(noItem)).rejects.toMatchObject({ code: 'refused' })
   })
 
-  it('is never closed by a client whose store is an old one, which is told so', async () => {
+  it('can be closed alone although its vendor claims to hold more than it was paid', async () => {
     const world = await ready({
       step: (context, state, event) => {
         const { state: next, effects } = stepVendor(context, state, event)
-        const held = { type: 'send', message: { type: 'held', index: 9 } } as const
+        const held = { type: 'send', message: { type: 'held', index: 9, word: new Uint8Array(32) } } as const
         return { state: next, effects: event.type === 'hello' ? [held] : effects }
       },
     })
-    await expect.poll(() => world.client.phase).toBe('stopped')
-    await expect(world.client.close()).rejects.toMatchObject({ code: 'refused' })
-    await expect(world.client.closeAlone()).rejects.toMatchObject({ code: 'refused' })
+    await expect.poll(() => world.faults).toEqual(['holds_unpaid'])
+    expect(await world.client.closeAlone()).toMatchObject({ form: 'client', index: 0 })
   })
 
   it('does not take up what is settled, however often it is looked at', async () => {

@@ -175,7 +175,7 @@ function hello(
   if (fault) return still(state, refused(0, fault))
   const { checked, phase } = state
   const index = heldIndex(state)
-  const answer: VendorEffect = { type: 'send', message: { type: 'held', index } }
+  const answer: VendorEffect = { type: 'send', message: { type: 'held', index, word: (state.last ?? start).word } }
   if (!known) return still({ ...state, last: start }, { type: 'persist', payments: [start], checked, phase }, answer)
   if (phase === 'stopped') return still(state, answer)
   const effects: VendorEffect[] = [answer]

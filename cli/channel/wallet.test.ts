@@ -229,6 +229,16 @@ describe('a channel of a wallet', () => {
     expect(await pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n })
   })
 
+  it('is not ended alone by an old copy of the wallet, which would count as cheating', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    await pair.pay(2)
+    const old = { ...pair.whose, dir: `${pair.dir}.old` }
+    fs.cpSync(pair.dir, old.dir, { recursive: true })
+    await pair.pay(1)
+    await expect(closeChannel(old, channel, { alone: true, wait: false })).rejects.toThrow('not done: stopped')
+  })
+
   it('has its claim carried by an auditor if the bank takes it and is silent', async () => {
     const pair = await Pair.start()
     await pair.world.auditor(100)
