@@ -5,12 +5,7 @@ import { bytesEqual, bytesOfHex, concatBytes } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import { type Domain, domainPrefix } from './hash.ts'
 import { verifyPortably } from './portable-signature.ts'
-import { type Sodium, sodium } from './sodium.ts'
-
-function native(): Sodium {
-  if (!sodium) throw new MupibError('bug', 'secret keys are only used in Node')
-  return sodium
-}
+import { requireSodium, sodium } from './sodium.ts'
 
 /** Checks a signature over a domain's tag and a message. It is `verify` wherever nodes must agree. */
 export type SignatureCheck = typeof verify
@@ -35,7 +30,7 @@ export function signingKeyFromSeed(seed: Uint8Array): SigningKey {
   if (seed.length !== seedBytes) throw new MupibError('bad_key', 'a seed is 32 bytes')
   const publicKey = new Uint8Array(publicKeyBytes)
   const secretKey = new Uint8Array(seedBytes + publicKeyBytes)
-  native().crypto_sign_seed_keypair(publicKey, secretKey, seed)
+  requireSodium().crypto_sign_seed_keypair(publicKey, secretKey, seed)
   return { publicKey, secret: () => secretKey }
 }
 
@@ -48,9 +43,9 @@ export const randomSeed = (): Uint8Array => crypto.getRandomValues(new Uint8Arra
  */
 export function agreedSecret(own: SigningKey, publicKey: Uint8Array): Uint8Array {
   const [scalar, point, secret] = [new Uint8Array(32), new Uint8Array(32), new Uint8Array(32)]
-  native().crypto_sign_ed25519_sk_to_curve25519(scalar, own.secret())
-  native().crypto_sign_ed25519_pk_to_curve25519(point, publicKey)
-  native().crypto_scalarmult(secret, scalar, point)
+  requireSodium().crypto_sign_ed25519_sk_to_curve25519(scalar, own.secret())
+  requireSodium().crypto_sign_ed25519_pk_to_curve25519(point, publicKey)
+  requireSodium().crypto_scalarmult(secret, scalar, point)
   return secret
 }
 
@@ -73,7 +68,7 @@ export function publicKeyOfSpki(spki: Uint8Array): Uint8Array {
 /** Signs bytes without a domain tag: only for formats that others define (X.509), never for our own messages. */
 export function signUntagged(message: Uint8Array, key: SigningKey): Uint8Array {
   const signature = new Uint8Array(signatureBytes)
-  native().crypto_sign_detached(signature, message, key.secret())
+  requireSodium().crypto_sign_detached(signature, message, key.secret())
   return signature
 }
 

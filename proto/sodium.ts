@@ -1,5 +1,6 @@
 // The part of libsodium that we use, found without an import, so that verifiers also load in a browser.
 // docs/decisions/libsodium.md says why.
+import { assert } from './errors.ts'
 
 /** Results are written into the first arguments. Where libsodium would report a failure, these throw. */
 export interface Sodium {
@@ -19,3 +20,9 @@ export interface Sodium {
 export const sodium: Sodium | undefined = globalThis.process
   ?.getBuiltinModule?.('node:module')
   .createRequire(import.meta.url)('sodium-native')
+
+/** Returns libsodium for work with secret keys, which no browser does. */
+export function requireSodium(): Sodium {
+  assert(sodium, 'secret keys are only used in Node')
+  return sodium
+}

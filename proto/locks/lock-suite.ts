@@ -38,7 +38,7 @@ export interface LockVerifier {
    * verifiable, true only says that the lock has the right length.
    */
   verifyLock(previous: LockedStep, next: LockedStep, lock: Uint8Array): boolean
-  /** Checks consecutive links at less cost. False means that at least one is bad, not which. */
+  /** Checks consecutive links, at less cost if the suite can. False means that at least one is bad, not which. */
   verifyLocks(first: LockedStep, links: readonly LockLink[]): boolean
   /** Returns whether the signature of a step holds; each has exactly one encoding. */
   verify(step: LockedStep, signature: Uint8Array): boolean

@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { bytesOfHex, concatBytes, toHex } from '../bytes.ts'
 import type { LockSuiteName } from '../channel/terms.ts'
-import { sha256, sha256Hex } from '../hash.ts'
+import { hashParts, sha256, sha256Hex } from '../hash.ts'
 import type { LockLink, LockSuite, LockVerifier, SecretSignature } from './lock-suite.ts'
 import { firstBadLock, lockSuite, openChain } from './suites.ts'
 
@@ -178,11 +178,24 @@ describe('schnorr', () => {
     expect(verifier.verifyLock(first, { ...links[0]!, commitment: beyond }, links[0]!.lock)).toBe(false)
   })
 
-  it('answers alike alone and in a batch if a signer adds a part of small order', () => {
-    const torsion = ed25519.Point.fromHex(ED25519_TORSION_SUBGROUP[1]!)
-    const commitment = ed25519.Point.fromBytes(links[0]!.commitment).add(torsion).toBytes()
-    const link = { ...links[0]!, commitment }
-    expect(verifier.verifyLock(first, link, link.lock)).toBe(verifier.verifyLocks(first, [link]))
+  it('accepts an R with a part of small order, also in the middle of a chain', () => {
+    const { BASE, Fn } = ed25519.Point
+    const secret = 7n
+    const publicKey = BASE.multiply(secret).toBytes()
+    const steps = [0, 0, 1, 0].map((torsion, at) => {
+      const [nonce, message] = [BigInt(at + 1), named(`${at}`)]
+      const commitment = BASE.multiply(nonce).add(ed25519.Point.fromHex(ED25519_TORSION_SUBGROUP[torsion]!)).toBytes()
+      const halves = [0, 1].map(half => hashParts('lockChallenge', Uint8Array.of(half), commitment, publicKey, message))
+      return { message, commitment, s: nonce + secret * BigInt(`0x${toHex(concatBytes(...halves).toReversed())}`) }
+    })
+    const mixed = steps.slice(1).map((step, at) => ({ ...step, lock: Fn.toBytes(Fn.create(steps[at]!.s - step.s)) }))
+    expect(suite.verifier(publicKey)!.verifyLocks(steps[0]!, mixed)).toBe(true)
+  })
+
+  it('answers where libsodium would throw: for a lock of zero, and for the same step twice', () => {
+    const [one, two] = links as [LockLink, LockLink]
+    expect(verifier.verifyLocks(first, [one, { ...two, lock: new Uint8Array(32) }])).toBe(false)
+    expect(verifier.verifyLocks(first, [one, one])).toBe(false)
   })
 
   it('reveals every later signature of a channel with one in the middle, which is why there is one release, at the last index', () => {

@@ -41,3 +41,5 @@ export const sodium: Sodium = {
       : real.crypto_sign_verify_detached(signature, message, publicKey)
   },
 }
+
+export const requireSodium = (): Sodium => sodium
