@@ -1,6 +1,7 @@
 // The storage port on LevelDB. Opens a store only if it is undamaged, of this network, of a known format, and not in
 // use. Writes run one after the other, because LevelDB's threads would reorder them; those that wait meanwhile are
 // joined into one batch.
+import { randomInt } from 'node:crypto'
 import { mkdir, realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { Level } from 'level'
@@ -191,7 +192,8 @@ function newLevel(location: string): Bytes {
     valueEncoding: 'view',
     // Hashes and signatures do not compress, and uncompressed tables are read directly from the mapped file.
     compression: false,
-    writeBufferSize: storeLimits.writeBufferBytes,
+    // Validators write the same bytes. With buffers of one size, all would flush and compact at the same moment.
+    writeBufferSize: randomInt(storeLimits.writeBufferBytes.least, storeLimits.writeBufferBytes.most),
     cacheSize: storeLimits.blockCacheBytes,
     blockSize: storeLimits.tableBlockBytes,
     maxFileSize: storeLimits.tableFileBytes,

@@ -13,7 +13,7 @@ export const storeLimits = {
    */
   tableBytesVerifiedAtOpen: 2048 * MiB,
   /** LevelDB's log and memory table. A larger one means fewer rewrites of hot pages, and more to replay at a start. */
-  writeBufferBytes: 16 * MiB,
+  writeBufferBytes: { least: 12 * MiB, most: 20 * MiB },
   /** LevelDB's cache of table blocks. */
   blockCacheBytes: 32 * MiB,
   /** Size of a block in a table. LevelDB makes a system call to write each, and reads only the part that it needs. */
