@@ -1,3 +1,7 @@
+// The default suite: Schnorr signatures s·G = R + e·P on edwards25519, where R is shown at once and s is locked. With
+// S_i = R_i + e_i·P, the lock ℓk_i = s_{i-1} - s_i (mod q) is checked on arrival by ℓk_i·G = S_{i-1} - S_i, and
+// opened by s_{i-1} = ℓk_i + s_i.
+// Every equation is multiplied by the cofactor 8 (as in RFC 8032 and ZIP 215).
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { bytesEqual, concatBytes, toHex } from '../bytes.ts'
 import { type Domain, hashParts } from '../hash.ts'
