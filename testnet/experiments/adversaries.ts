@@ -1,10 +1,12 @@
 // The adversaries of an experiment: what its file says of each, and the code of those that stand in files of their own.
+
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { build } from 'esbuild'
 import { root } from '../../cli/built.js'
 import { MupibError } from '../../proto/errors.ts'
-import { exportsName } from '../network/byzantine/custom.ts'
+import { exportsName, urlName } from '../network/byzantine/custom.ts'
+import { metaUrl } from '../simulated/build.ts'
 import type { Manifest } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
 
@@ -27,6 +29,7 @@ async function codeOf(file: string): Promise<string> {
       target: 'node20',
       format: 'iife',
       globalName: exportsName,
+      define: { [metaUrl]: urlName },
       banner: { js: builtBy },
       logLevel: 'silent',
       plugins: [

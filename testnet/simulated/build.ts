@@ -68,7 +68,7 @@ const replaceModules: Plugin = {
 }
 
 // in parts, since this file is built as well
-const metaUrl = ['import', 'meta', 'url'].join('.')
+export const metaUrl = ['import', 'meta', 'url'].join('.')
 
 /** Reads our own sources, with bugs planted in them, and notes in what state each of them was. */
 function ownSources(patches: readonly Patch[], stamps: Stamps): Plugin {

@@ -11,12 +11,14 @@ export type AdversaryOptions = Readonly<Record<string, string | number | boolean
 
 /** Name that the built code gives to the exports of its file. */
 export const exportsName = 'adversary'
+/** Name that it has for the URL of its modules, from which our sources find packages. */
+export const urlName = 'mupibUrl'
 
 /** The adversary that the default export of built code makes of these options. Throws `bad_input`. */
 export function customAdversary(code: string, options: AdversaryOptions): Wrap {
   // at once, unlike an import: a simulated world waits for nothing outside of it
-  const run = compileFunction(`${code}\nreturn ${exportsName}.default`, ['require'])
-  const make: unknown = run(createRequire(import.meta.url))
+  const run = compileFunction(`${code}\nreturn ${exportsName}.default`, ['require', urlName])
+  const make: unknown = run(createRequire(import.meta.url), import.meta.url)
   if (typeof make !== 'function')
     throw new MupibError('bad_input', 'the file of an adversary has no function as its default export', {
       hint: 'see docs/adversaries.md',
