@@ -10,6 +10,9 @@ const asText = (ms: number): string => `${ms}ms`
 /** The time in which view timeouts become long enough for slow links, in milliseconds. */
 const slowMs = 8_000
 
+/** How long the faults of a busy schedule last, in milliseconds. */
+const busyMs = 6_000
+
 /** What is rare in a schedule, and changes the rest of it. */
 interface Kind {
   /** Messages take longer than half a view may, for good. */
@@ -17,6 +20,8 @@ interface Kind {
   /** Tokens expire within the run. */
   readonly isExpiring: boolean
   readonly hasChannels: boolean
+  /** The ledger never rests, so a fault meets blocks that are not final yet. */
+  readonly isBusy: boolean
 }
 
 /** What the faults of a schedule may name. */
@@ -34,14 +39,14 @@ interface Named {
 export function drawExperiment(seed: number): Manifest {
   const random = new Random(seed).fork(77)
   const count = random.pick([4, 4, 4, 4, 5, 7])
-  const kind = { isSlow: random.chance(0.05), isExpiring: random.chance(0.1), hasChannels: random.chance(0.25) }
+  const kind = drawKind(random, seed)
   const auditors = random.pick([1, 2])
   const validators = Array.from({ length: count }, (_, index) => `v${index + 1}`)
   const heavy = random.shuffle(validators).slice(0, faultsTolerated(count))
   const isLying = !kind.isSlow && random.chance(0.35)
   const services = ['bank', 'auditor', ...(auditors > 1 ? ['auditor-2'] : [])]
   const parties = [...services, 'vendor-1', kind.hasChannels ? 'till' : 'vendor-1']
-  const faultsMs = kind.isSlow ? slowMs : random.between(1_000, 2_500)
+  const faultsMs = kind.isSlow ? slowMs : kind.isBusy ? busyMs : random.between(1_000, 2_500)
   const named = { validators, faulty: heavy[0]!, services, parties, faultsMs }
   const drawn = {
     name: `schedule-${seed}`,
@@ -59,7 +64,7 @@ export function drawExperiment(seed: number): Manifest {
   }
   const attack = kind.isSlow ? [] : drawAttack(random, named, kind, drawn.network.byzantine)
   // this attack is on processors, and takes long to simulate
-  if (!kind.isSlow && !('kilobytesPerSecond' in drawn.network) && random.chance(0.02)) {
+  if (!kind.isSlow && !kind.isBusy && !('kilobytesPerSecond' in drawn.network) && random.chance(0.02)) {
     const faults = [{ for: '1s', flood: { by: 'auditor', what: 'forgeries', perSecond: 8 } }]
     // validators give a quarter of their time to these four seconds of checks
     const long = { phases: { ...drawn.phases, faults: '24s' }, load: { ...drawn.load, rate: 4 } }
@@ -69,6 +74,11 @@ export function drawExperiment(seed: number): Manifest {
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
   return manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
+}
+
+function drawKind(random: Random, seed: number): Kind {
+  const [isSlow, isExpiring, hasChannels] = [random.chance(0.05), random.chance(0.1), random.chance(0.25)]
+  return { isSlow, isExpiring, hasChannels, isBusy: seed % 10 === 3 && !isSlow && !isExpiring }
 }
 
 /** What attackers do through all other faults. */
@@ -94,16 +104,16 @@ const drawAdversary = (random: Random): AdversaryName =>
   random.chance(0.3) ? 'lying-peer' : random.pick(adversaryNames)
 
 /** Now and then messages take longer than half a view may, for good, or links carry little. */
-function drawLinks(random: Random, { isSlow }: Kind): object {
+function drawLinks(random: Random, { isSlow, isBusy }: Kind): object {
   return {
-    delay: asText(isSlow ? random.pick([350, 600]) : random.pick([1, 5, 20])),
+    delay: asText(isSlow ? random.pick([350, 600]) : isBusy ? 20 : random.pick([1, 5, 20])),
     jitter: asText(random.pick([0, 5])),
-    ...(random.chance(0.08) ? { kilobytesPerSecond: random.pick([20, 50]) } : {}),
+    ...(!isBusy && random.chance(0.08) ? { kilobytesPerSecond: random.pick([20, 50]) } : {}),
   }
 }
 
 /** Payments soon come to their deadlines, and users soon need new tokens: both happen while something is broken. */
-function drawLoad(random: Random, { isSlow, isExpiring }: Kind): object {
+function drawLoad(random: Random, { isSlow, isExpiring, isBusy }: Kind): object {
   const cheat = (): number => (random.chance(0.4) ? random.pick([0.05, 0.15]) : 0)
   return {
     users: random.between(2, 3),
@@ -111,7 +121,7 @@ function drawLoad(random: Random, { isSlow, isExpiring }: Kind): object {
     rate: random.between(6, 14),
     tokens: 3,
     stock: '1s',
-    probes: 2,
+    probes: isBusy ? 24 : 2,
     deadline: isSlow ? '20s' : isExpiring ? '1s' : random.pick(['1s', '3s', '8s']),
     blockSize: random.pick([2, 4, 8, 16]),
     cheats: {
