@@ -38,6 +38,11 @@ export const formerBugs: readonly PlantedBug[] = [
       'const patience = { silenceMs, timeoutMs: silenceMs * 2 ** slowness }',
       'if (slowness > 0 && BUG) slowness = 0\n        const patience = { silenceMs, timeoutMs: silenceMs * 2 ** slowness }',
     ),
+    change(
+      'node/sync/block-sync.ts',
+      'let bytes = runBytesFirst',
+      'let bytes = this.#target > executor.tip.block.header.view + 8 && BUG ? runBytes : runBytesFirst',
+    ),
   ),
   bug(
     'checks-not-counted',
