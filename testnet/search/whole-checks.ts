@@ -205,6 +205,22 @@ const windowsKept: Checker = run => {
   return inquiry.finding()
 }
 
+/** F1: the one unit at risk is for those who are cheated or cut off. No client of a load skips a payment. */
+const nothingDropped: Checker = run => {
+  const inquiry = new Inquiry('F1', 'an honest till drops no payment, and a joint close pays for all that it served')
+  const honest = new Set([...eventsOf(run, 'channel')].flatMap(one => (one.tillIs === 'honest' ? [one.channel] : [])))
+  for (const { channel, code } of eventsOf(run, 'denied'))
+    if (honest.has(channel) && code === 'out_of_order') inquiry.broken(`channel ${brief(channel)} lacks a payment`)
+  const served = new Map([...eventsOf(run, 'service')].map(({ channel, arrived }) => [channel, arrived]))
+  for (const { channel, by, index } of eventsOf(run, 'channelStatus')) {
+    if (!honest.has(channel) || by !== 'joint') continue
+    inquiry.checked += 1
+    if (index < (served.get(channel) ?? 0))
+      inquiry.broken(`channel ${brief(channel)} is closed at ${index}, after ${served.get(channel)} units`)
+  }
+  return inquiry.finding()
+}
+
 /**
  * I9 for each record: with everybody back, nobody waits for a verdict much longer than for the first one after the faults. Latencies of auditors
  * begin when they hand a block in, or start again with it.
@@ -346,6 +362,7 @@ const checkers = [
   alteredCharged,
   duplicatesFounded,
   windowsKept,
+  nothingDropped,
   decidedSoon,
   restsInTheEnd,
   onlyOrphansWait,
