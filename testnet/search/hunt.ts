@@ -36,13 +36,9 @@ interface Ran {
 
 /** Runs a schedule with one bug or `none`. Returns what broke, a run that broke off included. */
 async function run(seed: number, bug: PlantedBug): Promise<Ran> {
-  try {
-    const { violations, reached, run } = await runWholeSchedule(seed, { bug })
-    const [first] = violations
-    return { by: first && `${first.invariant} ${first.text}`, reached, history: run.history }
-  } catch (error) {
-    return { by: `I9 the run breaks off: ${(error as Error).message}`, reached: new Set(), history: [] }
-  }
+  const { violations, reached, history } = await runWholeSchedule(seed, { bug })
+  const [first] = violations
+  return { by: first && `${first.invariant} ${first.text}`, reached, history }
 }
 
 const faultsOf: Readonly<Record<'death' | 'loss', readonly string[]>> = {

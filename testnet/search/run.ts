@@ -127,7 +127,7 @@ async function runAll(flags: Flags, search: Search, signal: AbortSignal): Promis
   const endsAt = performance.now() + minutes * 60_000
   let next = from
   let sum = emptySum
-  const progress = createProgress(seconds => `${sum.ran} schedules, ${(sum.ran / seconds).toFixed(0)}/s`)
+  const progress = createProgress(seconds => `${sum.ran} schedules, ${(sum.ran / seconds).toFixed(1)}/s`)
   await prepare(search)
   await streamOnCores<Order, Sum>(worker, {
     jobs: Math.min(jobs, Math.ceil((to - from + 1) / chunk)),
@@ -157,7 +157,7 @@ async function runMany(flags: Flags): Promise<number> {
   const startedAt = performance.now()
   const { ran, unknown, hash, recoveryShare, failure } = await interruptible(signal => runAll(flags, search, signal))
   const seconds = (performance.now() - startedAt) / 1000
-  const rate = `${ran} schedules in ${seconds.toFixed(1)} s (${(ran / seconds).toFixed(0)}/s)`
+  const rate = `${ran} schedules in ${seconds.toFixed(1)} s (${(ran / seconds).toFixed(1)}/s)`
   if (failure) {
     print(`${search.bug ? `bug '${search.bug}' found` : 'FAIL'}: seed ${failure.seed}\n  ${describe(failure)}`)
     print(`  repeat: ${commandFor(flags, failure.seed)}\n${rate}`)

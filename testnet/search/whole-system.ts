@@ -14,7 +14,8 @@ export interface WholeResult {
   readonly violations: readonly { readonly invariant: string; readonly text: string }[]
   readonly traceHash: string
   readonly manifest: Manifest
-  readonly run: EngineRun
+  /** Empty if the run broke off. */
+  readonly history: EngineRun['history']
   /** Planted bugs that would have made a difference; none if no bugs were built in. */
   readonly reached: ReadonlySet<string>
 }
@@ -37,7 +38,12 @@ export async function runWholeSchedule(seed: number, { bug, print }: WholeOption
   const reached = plant(bug)
   const manifest = drawExperiment(seed)
   const { signal } = new AbortController()
-  const run = await runSimulated(manifest, { seed, folder: '', progress: print ?? (() => {}), signal, eventsMax })
+  const options = { seed, folder: '', progress: print ?? (() => {}), signal, eventsMax }
+  const run = await runSimulated(manifest, options).catch((error: Error) => error)
+  if (!('history' in run)) {
+    const violations = [{ invariant: 'I9', text: `the run breaks off: ${run.message}` }]
+    return { seed, outcome: 'fail', violations, traceHash: '0', manifest, history: [], reached }
+  }
   const broken = checkWhole(run).filter(({ verdict }) => verdict === 'broken')
   const bugs = run.history.flatMap(event => (event.type === 'bug' ? [`${event.node}: ${event.text}`] : []))
   const violations = [
@@ -46,5 +52,5 @@ export async function runWholeSchedule(seed: number, { bug, print }: WholeOption
   ]
   const isTested = run.history.some(event => event.type === 'record' && event.kind === 'tokenBlock')
   const outcome = violations.length > 0 ? 'fail' : isTested ? 'pass' : 'unknown'
-  return { seed, outcome, violations, traceHash: run.traceHash!, manifest, run, reached }
+  return { seed, outcome, violations, traceHash: run.traceHash!, manifest, history: run.history, reached }
 }

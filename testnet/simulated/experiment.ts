@@ -48,7 +48,8 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     process.off('unhandledRejection', onError).off('uncaughtException', onError)
   }
   if (failure) throw failure.error
-  if (!result) throw new Error('the experiment does not end')
+  if (!result)
+    throw new Error(`the experiment does not end in ${Math.round(scheduler.now)} ms and ${scheduler.events} events`)
   return {
     ...result,
     engine: 'simulated',

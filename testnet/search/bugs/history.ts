@@ -202,7 +202,7 @@ export const formerBugs: readonly PlantedBug[] = [
     change(
       'cli/channel/vendor.ts',
       "if (event.type === 'close' || event.type === 'hello') await",
-      "if ((event.type === 'close' && !BUG) || event.type === 'hello') await",
+      "if ((event.type === 'close' && !(effects.length > 0 && BUG)) || event.type === 'hello') await",
     ),
   ),
   bug(
