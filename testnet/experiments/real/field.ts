@@ -59,6 +59,8 @@ export class Field {
   readonly #onStart = new Set<(name: string) => void>()
   /** Whose store is no longer what the process left. */
   readonly #replaced = new Set<string>()
+  /** Members whose certificate is dead. Validators do not let them in, so they never become ready again. */
+  readonly revoked = new Set<string>()
   /** Looks at a process that died, before it is started again. */
   inspect: ((name: string) => Promise<void>) | undefined
   readonly #over = new AbortController()
@@ -196,6 +198,9 @@ export class Field {
 
   async #start(name: string): Promise<MupibError | undefined> {
     this.#over.signal.throwIfAborted()
+    // each further attempt would hold up the run for as long as a start may take
+    if (this.revoked.has(name) && this.#problems.get(name) === 'timeout')
+      return new MupibError('certificate_dead', `${name} is revoked`)
     this.#recorder.see({ type: 'life', node: name, state: 'starts', code: undefined })
     if (!this.isRunning(name) && !this.#replaced.has(name)) await this.inspect?.(name)
     try {

@@ -185,6 +185,7 @@ function decide(
 export const revoke: Begin<'revoke'> = async (context, { member }) => {
   decide(context, `the revocation of ${member}`, async asking => {
     const { height } = await revokeCertificate(asking, member, 'experiment')
+    context.field.revoked.add(member)
     return `the certificate of ${member} is revoked at height ${height}`
   })
   return { nodes: [member], text: `certificate of ${member} revoked`, end: nothingToEnd }
@@ -195,6 +196,7 @@ export const renew: Begin<'renew'> = async (context, { member }) => {
   decide(context, `the renewal of ${member}`, async asking => {
     const { file, height } = await renewCertificate(asking, member, { days: 30 })
     fs.copyFileSync(file, field.actor(member).certificateFile)
+    field.revoked.delete(member)
     await field.restart(member)
     return `${member} has had another certificate since height ${height}`
   })
