@@ -27,8 +27,8 @@ export interface WholeOptions {
   readonly print?: ((line: string) => void) | undefined
 }
 
-/** Ten times what a schedule takes. */
-const eventsMax = 200_000
+/** Ten times what a usual schedule takes. Every validator sends its votes to every other. */
+const eventsMaxOf = ({ network }: Manifest): number => 12_500 * network.validators ** 2
 
 /** Runs the schedule of a seed to its end. */
 export async function runWholeSchedule(seed: number, { bug, print }: WholeOptions = {}): Promise<WholeResult> {
@@ -38,7 +38,7 @@ export async function runWholeSchedule(seed: number, { bug, print }: WholeOption
   const reached = plant(bug)
   const manifest = drawExperiment(seed)
   const { signal } = new AbortController()
-  const options = { seed, folder: '', progress: print ?? (() => {}), signal, eventsMax }
+  const options = { seed, folder: '', progress: print ?? (() => {}), signal, eventsMax: eventsMaxOf(manifest) }
   const run = await runSimulated(manifest, options).catch((error: Error) => error)
   if (!('history' in run)) {
     const violations = [{ invariant: 'I9', text: `the run breaks off: ${run.message}` }]
