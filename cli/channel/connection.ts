@@ -100,11 +100,10 @@ export class ChannelConnection {
     }
   }
 
-  /** Cuts the stream; the store stays. */
+  /** Cuts the stream; the store stays. Does not wait for a call to the vendor, who could hold that up. */
   async stop(): Promise<void> {
     this.#ending.abort()
     await this.client.stop()
     await this.#host.stop()
-    await this.#relocating
   }
 }

@@ -25,7 +25,7 @@ export const channelLimits = {
    * Locks that a vendor checks without a pause. Nothing else happens meanwhile, and a BLS lock takes up to a tenth of
    * a second.
    */
-  turnLocks: { xor: 256, schnorr: 128, bls: 4 },
+  turnLocks: { xor: 256, schnorr: 64, bls: 4 },
   /** How long before a channel's expiry both sides end it, so that their claims reach the ledger in time. */
   expiryMarginMs: 10_000,
   /** How long a wallet allows for the opening to be decided. */
