@@ -55,6 +55,7 @@ export const domains = {
   lockMask: 'mupib/1/lock-mask',
   lockBatch: 'mupib/1/lock-batch',
   member: 'mupib/1/member',
+  orderName: 'mupib/1/order-name',
 } as const
 
 export type Domain = keyof typeof domains

@@ -65,13 +65,17 @@ export class WalletBook {
   }
 
   /** Stores entries, together with what happens to their tokens, in one write. */
-  note(noted: Entry | readonly Entry[], event?: WalletEvent, more: readonly WriteOp[] = []): Promise<void> {
+  note(
+    noted: Entry | readonly Entry[],
+    events: WalletEvent | readonly WalletEvent[] = [],
+    more: readonly WriteOp[] = [],
+  ): Promise<void> {
     const entries = [noted].flat()
     for (const entry of entries)
       if (isOpenEntry(entry)) this.#open.set(entry.number, entry)
       else this.#open.delete(entry.number)
     const operations = entries.flatMap(entry => this.store.putEntry(entry))
-    return this.#write([...operations, ...(event ? this.#apply(event) : []), ...more])
+    return this.#write([...operations, ...[events].flat().flatMap(event => this.#apply(event)), ...more])
   }
 
   /** Removes an entry that came to nothing. */

@@ -12,6 +12,7 @@ import type { Auditor } from '../auditor/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { dyingAt, kept, PartyWorld } from '../testing/party-world.ts'
 import { backUp, restoreWallet, withWallet } from './operations.ts'
+import { beginReturns } from './returns.ts'
 import type { Wallet } from './wallet.ts'
 
 const worlds: PartyWorld[] = []
@@ -241,6 +242,34 @@ describe('a wallet whose folder is an old copy', () => {
     const old = await oldCopy(wallet => wallet.withdraw(10))
     expect((await old.recover(true)).problem).toMatchObject({ code: 'too_early' })
     expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 20 })
+  })
+
+  it('doubts them also if it was restored once before', async () => {
+    const old = await oldCopy(wallet => wallet.withdraw(10))
+    await old.book.store.write([old.book.store.putRestoration({ restoredAt: 2, backedUpAt: 1 })])
+    await old.recover()
+    expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 20 })
+  })
+
+  it('is not what an order of the bank’s operator shows', async () => {
+    const wallet = await oldCopy(({ home }) => worlds[0]!.bank.issueFinal({ holder: home.key.publicKey, count: 1 }))
+    await wallet.recover(true)
+    expect(wallet.balance()).toMatchObject({ tokens: 10, unchecked: 0 })
+  })
+
+  it('hears its bank although its auditor is away', async () => {
+    const old = await oldCopy(wallet => {
+      worlds[0]!.address('auditor', 'http://127.0.0.1:9')
+      return wallet.returnTokens(3)
+    })
+    await expect(old.returnTokens()).rejects.toMatchObject({ code: 'store_behind' })
+  })
+
+  it('is refunded for the unused tokens of a return that it signed unawares', async () => {
+    const old = await oldCopy(wallet => wallet.returnTokens(3))
+    await beginReturns(old.home, old.book, undefined)
+    await old.recover()
+    expect(old.balance()).toMatchObject({ returning: 0, open: 0, totals: { returned: 7, lost: 3 } })
   })
 
   it('signs nothing, finds out what it has left, and is charged with nothing', async () => {

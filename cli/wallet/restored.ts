@@ -10,6 +10,7 @@ import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
+import { orderedAt } from './order-names.ts'
 import { byAge, type OwnToken, tokenName } from './rules.ts'
 import type { Restoration } from './store.ts'
 import type { WalletHome } from './wallet.ts'
@@ -24,7 +25,10 @@ const bankPatienceMs = 1_000
  */
 export async function refuseOldCopy(parties: Counterparties, home: WalletHome, book: WalletBook): Promise<void> {
   const atBank = lacksReturn(parties, home, book)
-  const [hasPaid, hasReturned] = await Promise.all([lacksPayment(parties, home, book), atMost(bankPatienceMs, atBank)])
+  const atAuditor = lacksPayment(parties, home, book)
+  const [hasPaid, hasReturned] = await Promise.all([atAuditor.catch(() => false), atMost(bankPatienceMs, atBank)])
+  // the auditor's failure is thrown only now, so that it cannot hide what the bank found
+  if (!hasReturned) await atAuditor
   if (!hasPaid && !hasReturned) return
   const unchecked = await doubtTokens(book)
   const known = hasPaid ? `${home.own.auditor} knows a payment` : `${home.own.bank} knows a use of tokens`
@@ -79,12 +83,12 @@ interface KnownOrder {
 }
 
 /**
- * Stores orders that the bank knows and the wallet does not, as open ones. Such an order shows that the store is an old
- * copy. Throws what asking throws.
+ * Stores orders that the bank knows and the wallet does not, as open ones. One that the wallet named itself since its
+ * last restore shows that the store is an old copy. Throws what asking throws.
  */
 export async function findOrders(
   parties: Counterparties,
-  { members, own }: WalletHome,
+  { members, own, seed }: WalletHome,
   book: WalletBook,
 ): Promise<void> {
   const { orders } = await parties.bank<{ orders: readonly KnownOrder[] }>('GET', '/withdrawals')
@@ -96,8 +100,9 @@ export async function findOrders(
     // a backup has tokens without the orders that brought them
     const hasTokens = certificates.some(({ fingerprint }) => book.store.hasGroup(fingerprint, publication))
     if (known.has(order) || hasTokens) continue
-    if (!book.store.restoration()) await doubtTokens(book)
-    const { restoredAt } = book.store.restoration()!
+    if ((orderedAt(order, seed) ?? 0) > (book.store.restoration()?.restoredAt ?? 0)) await doubtTokens(book)
+    const restoredAt = book.store.restoration()?.restoredAt
+    if (restoredAt === undefined) continue
     const number = book.nextNumber()
     await book.note({ kind: 'withdrawal', number, time: restoredAt, order, count, publication: undefined })
   }

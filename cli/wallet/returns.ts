@@ -5,6 +5,7 @@ import type { LooseToken } from '../../node/ledger/form.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { signPayload } from '../../proto/token.ts'
+import { toMupibError } from '../shared/errors.ts'
 import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
 import { serialText } from '../shared/serial.ts'
 import type { WalletBook } from './book.ts'
@@ -45,18 +46,29 @@ export async function beginReturns(
     throw new MupibError('insufficient_tokens', `${count} tokens to give back, and ${free.length} are free`)
   const entries: ReturnEntry[] = []
   for (const part of partsOf(free.sort(byAge).slice(0, count))) {
-    const entry = signReturn(home, book, part, now)
+    const entry = signReturn(home, book.nextNumber(), part, now)
     await book.note(entry, { type: 'return', to: entry.digest, tokens: entry.payment.tokens })
     entries.push(entry)
   }
   return entries
 }
 
-function signReturn(home: WalletHome, book: WalletBook, of: readonly LooseToken[], time: number): ReturnEntry {
+function signReturn(home: WalletHome, number: number, of: readonly LooseToken[], time: number): ReturnEntry {
   const tokens = of.map(({ group, index, signature }) => ({ group, index, signature }))
   const digest = paymentDigest(home.network, { ...returnTo(home.own.bank, time), tokens })
   const payment = { time, signature: signPayload(digest, home.key), tokens }
-  return { kind: 'return', number: book.nextNumber(), time, digest, payment, refunded: undefined }
+  return { kind: 'return', number, time, digest, payment, refunded: undefined }
+}
+
+/** Asks the bank which of these tokens are used. */
+async function usedOf(
+  { members }: WalletHome,
+  parties: Counterparties,
+  tokens: readonly LooseToken[],
+): Promise<Set<LooseToken>> {
+  const serials = tokens.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
+  const states = await statesAt((method, path, body) => parties.bank(method, path, body), serials)
+  return new Set(tokens.filter((_, at) => states.get(serials[at]!) === 'consumed'))
 }
 
 /**
@@ -71,16 +83,12 @@ export async function endPayment(
   entry: PaymentEntry,
 ): Promise<PaymentEntry> {
   const { digest, payment } = entry
-  const serials = payment.tokens.map(({ group, index }) =>
-    serialText(home.members, group.bank, group.publication, index),
-  )
-  const states = await statesAt((method, path, body) => parties.bank(method, path, body), serials)
-  if ([...states.values()].includes('consumed')) {
+  if ((await usedOf(home, parties, payment.tokens)).size > 0) {
     const claim: PaymentEntry = { ...entry, state: 'claim' }
     await book.note(claim, { type: 'spend', to: digest, tokens: payment.tokens })
     return claim
   }
-  const returned = signReturn(home, book, payment.tokens, Date.now())
+  const returned = signReturn(home, book.nextNumber(), payment.tokens, Date.now())
   const ended: PaymentEntry = { ...entry, state: 'declined' }
   await book.note([ended, returned], {
     type: 'return',
@@ -91,17 +99,40 @@ export async function endPayment(
   return ended
 }
 
-/** Sends a return. To the bank, the same bytes are the same return. */
+/** Returns how many tokens the bank refunded. To the bank, the same bytes are the same return. */
+async function sendReturn(parties: Counterparties, { payment }: ReturnEntry): Promise<number> {
+  const reply = await parties.bank<{ refundedTokens?: unknown }>('POST', '/returns', returnToJson(payment))
+  const refunded = Number(reply.refundedTokens)
+  if (!Number.isSafeInteger(refunded) || refunded < 0 || refunded > payment.tokens.length)
+    throw new MupibError('malformed', 'the bank does not say how many tokens it refunded')
+  return refunded
+}
+
+/** Sends a return and stores its result. Throws what asking the bank throws. */
 export async function finishReturn(
+  home: WalletHome,
   parties: Counterparties,
   book: WalletBook,
   entry: ReturnEntry,
 ): Promise<ReturnEntry> {
   const { digest, payment } = entry
-  const reply = await parties.bank<{ refundedTokens?: unknown }>('POST', '/returns', returnToJson(payment))
-  const refunded = Number(reply.refundedTokens)
-  if (!Number.isSafeInteger(refunded) || refunded < 0 || refunded > payment.tokens.length)
-    throw new MupibError('malformed', 'the bank does not say how many tokens it refunded')
+  let refunded = 0
+  try {
+    refunded = await sendReturn(parties, entry)
+  } catch (error) {
+    // The bank refuses a whole return for one used token, which would leave the others returning for ever.
+    const used = toMupibError(error).code === 'conflict' && (await usedOf(home, parties, payment.tokens))
+    if (!used || used.size === 0) throw error
+    const rest = payment.tokens.filter(token => !used.has(token))
+    if (rest.length > 0) {
+      const smaller = signReturn(home, entry.number, rest, Date.now())
+      await book.note(smaller, [
+        { type: 'returned', to: digest, tokens: [...used], refunded: 0 },
+        { type: 'return', to: smaller.digest, tokens: rest, from: digest },
+      ])
+      return finishReturn(home, parties, book, smaller)
+    }
+  }
   const done = { ...entry, refunded }
   await book.note(done, { type: 'returned', to: digest, tokens: payment.tokens, refunded })
   return done

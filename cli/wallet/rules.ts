@@ -8,7 +8,8 @@
 // U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
 //    remains a claim against the vendor.
 //    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank.
-// U5 Tokens on their way back to the bank never become free again. The ledger's verdict ends them.
+// U5 Tokens on their way back to the bank never become free again. The ledger's verdict ends them. If the bank refuses
+//    a return because some were used, the others go back in a new one.
 // U6 A restored wallet, or one whose store is an old copy, pays with no token until auditor and bank have both said
 //    that they know of no use of it. Their answers count only once every payment signed before the restore has run
 //    out. The same holds for tokens that become free or arrive through something begun before it.
@@ -49,7 +50,7 @@ export type WalletEvent =
       readonly type: 'return'
       readonly to: Digest
       readonly tokens: readonly LooseToken[]
-      /** The payment to which the tokens are pledged; free tokens if omitted. */
+      /** The payment or earlier return that has the tokens; free tokens if omitted. */
       readonly from?: Digest
     }
   | {
@@ -112,7 +113,8 @@ export function changesOf(tokens: Tokens, event: WalletEvent): TokenChange[] {
     case 'pledge':
       return changed(tokens, event.tokens, ({ kind }) => kind === 'free', { kind: 'pledged', to: event.to })
     case 'return': {
-      const isOwn = event.from === undefined ? ({ kind }: TokenState) => kind === 'free' : isPledgedTo(event.from)
+      const isOwn = (state: TokenState): boolean =>
+        'to' in state ? state.to === event.from : state.kind === 'free' && event.from === undefined
       return changed(tokens, event.tokens, isOwn, { kind: 'returning', to: event.to })
     }
     case 'doubt':

@@ -18,6 +18,7 @@ import { type PresentedPayment, paymentDigest, presentedToJson, userPaymentToJso
 import { WalletBook } from './book.ts'
 import { Counterparties, type KnownVendor } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
+import { orderName } from './order-names.ts'
 import { checkRestored, findOrders, refuseOldCopy } from './restored.ts'
 import { beginReturns, endPayment, finishReturn } from './returns.ts'
 import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
@@ -126,7 +127,7 @@ export class Wallet {
       kind: 'withdrawal',
       number: this.book.nextNumber(),
       time: Date.now(),
-      order: randomBytes(16).toString('hex'),
+      order: orderName(Date.now(), this.home.seed),
       count,
       publication: undefined,
     }
@@ -327,7 +328,7 @@ export class Wallet {
       case 'payment':
         return this.#recoverPayment(entry)
       case 'return':
-        return this.#once(entry, () => finishReturn(this.#parties, this.book, entry))
+        return this.#once(entry, () => finishReturn(this.home, this.#parties, this.book, entry))
     }
   }
 
@@ -369,7 +370,9 @@ export class Wallet {
       if (this.restoration?.restoredAt !== before) throw error
     })
     const entries = await beginReturns(this.home, this.book, count)
-    return Promise.all(entries.map(entry => this.#once(entry, () => finishReturn(this.#parties, this.book, entry))))
+    return Promise.all(
+      entries.map(entry => this.#once(entry, () => finishReturn(this.home, this.#parties, this.book, entry))),
+    )
   }
 
   /**

@@ -130,7 +130,7 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'old-wallet-pays',
     'a wallet with an old store pays as if nothing had happened',
-    change(restored, '  let backedUpAt = 0', '  if (BUG) return\n  let backedUpAt = 0'),
+    change(restored, '  const unchecked = await', '  if (BUG) return\n  const unchecked = await'),
   ),
   bug(
     'old-wallet-misses-return',
