@@ -291,6 +291,8 @@ export class Server extends EventEmitter {
     socket.join(client, client.localPort)
     client.join(socket, port)
     currentScheduler()!.after(0, this.#life, () => {
+      // as the kernel does with its backlog when a server closes
+      if (!this.listening) return void socket.destroy()
       this.#sockets.add(socket)
       socket.once('close', () => {
         this.#sockets.delete(socket)
