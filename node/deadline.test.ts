@@ -1,11 +1,7 @@
 import { once } from 'node:events'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { expect, it } from 'vitest'
 import { deadline } from './deadline.ts'
-
-setFlagsFromString('--expose-gc')
-const collectGarbage = runInNewContext('gc') as () => void
+import { collectGarbage } from './testing/garbage.ts'
 
 it('fires although nothing else refers to it', async () => {
   const ending = new AbortController()

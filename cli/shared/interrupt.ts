@@ -4,10 +4,9 @@ import { closeSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { MupibError } from '../../proto/errors.ts'
 
-const interrupts = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
-
-/** Called to end work in progress early. */
-const underWay = new Set<(reason: string) => void>()
+/** An event of our own on `process`, beside the signals. */
+const outputLost = 'mupib:outputLost'
+const interrupts = ['SIGINT', 'SIGTERM', 'SIGHUP', outputLost] as const
 
 /**
  * Keeps lost output (`| head`, a closed terminal) from killing the process in the middle of its work. Interruptible
@@ -18,8 +17,7 @@ export function outliveOutput(): void {
   process.stdout.on('error', error => {
     if (!isLost(error)) throw error
     // not SIGPIPE, because a listener for it would also hear about every socket closed at the other end
-    if (underWay.size === 0) process.exit(0)
-    for (const end of underWay) end('the end of its output')
+    if (!(process as NodeJS.EventEmitter).emit(outputLost, 'the end of its output')) process.exit(0)
   })
   process.stderr.on('error', error => {
     if (!isLost(error)) throw error
@@ -35,7 +33,6 @@ export function outliveOutput(): void {
 export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const abort = new AbortController()
   const onInterrupt = (name: string): void => abort.abort(new MupibError('stopped', `interrupted by ${name}`))
-  underWay.add(onInterrupt)
   for (const name of interrupts) process.on(name, onInterrupt)
   // work that only waits for its signal keeps nothing else open, and Node would exit under it
   const alive = setInterval(() => {}, 2 ** 30)
@@ -43,7 +40,6 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
     return await work(abort.signal)
   } finally {
     clearInterval(alive)
-    underWay.delete(onInterrupt)
     for (const name of interrupts) process.off(name, onInterrupt)
   }
 }

@@ -1,15 +1,13 @@
 // A listener that stops leaves no connection behind, which would keep the process alive.
+
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { expect, it, vi } from 'vitest'
 import { type NodeReader, startHttp } from '../../node/monitoring/http.ts'
+import { collectGarbage } from '../../node/testing/garbage.ts'
 import { nodeEvents } from './node-events.ts'
 
 it('ends with its signal, also after garbage was collected, and with its reader', async () => {
-  setFlagsFromString('--expose-gc')
-  const collectGarbage = runInNewContext('gc') as () => void
   let listeners = 0
   const reader = {
     status: () => ({ name: 'v1' }),

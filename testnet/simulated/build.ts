@@ -50,10 +50,10 @@ const forOurs: Readonly<Record<string, string>> = {
 }
 
 /** What has the globals. */
-const injected = ['globals.ts', 'crypto-global.ts', 'process.ts']
+const injected = ['globals.ts', 'abort-signal.ts', 'crypto-global.ts', 'process.ts']
 
 /** Other ways to them, by which libraries go, and what stands in an injected file instead. */
-const define = { 'AbortSignal.timeout': 'timeoutSignal', 'globalThis.crypto': 'crypto' }
+const define = { 'AbortSignal.any': 'anySignal', 'AbortSignal.timeout': 'timeoutSignal', 'globalThis.crypto': 'crypto' }
 
 const replaceModules: Plugin = {
   name: 'replace-modules',

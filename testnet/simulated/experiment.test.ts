@@ -1,5 +1,7 @@
 // Experiments in a simulated world: one seed gives one history, every fault is given, and every rule holds.
+
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { collectGarbage } from '../../node/testing/garbage.ts'
 import { check } from '../experiments/checkers/index.ts'
 import type { Engine, EngineRun } from '../experiments/engine.ts'
 import { actionNames, manifestSchema } from '../experiments/manifest.ts'
@@ -36,6 +38,14 @@ describe('an experiment in a simulated world', () => {
     ).toBeGreaterThan(5)
     expect([again.traceHash, again.history]).toEqual([first.traceHash, first.history])
     expect(other.traceHash).not.toBe(first.traceHash)
+  })
+
+  it('leaves nothing in memory, so that a search can run thousands', async () => {
+    const killing = { faults: [{ for: '300ms', kill: { nodes: ['auditor', 'vendor-1'] } }] }
+    const event = new WeakRef(await run(killing).then(({ history }) => history[0]!))
+    await run({})
+    collectGarbage()
+    expect(event.deref()).toBeUndefined()
   })
 })
 

@@ -6,6 +6,25 @@ import * as net from './net.ts'
 
 export * from 'node:http'
 
+type Parsed = Duplex & { readonly parser?: { remove(): void; close(): void } | null }
+
+/** Connections that have not closed. Those of a process that was killed never do. */
+const unclosed = new Set<Parsed>()
+
+function tracked(socket: Duplex): Duplex {
+  unclosed.add(socket)
+  return socket.once('close', () => unclosed.delete(socket))
+}
+
+/** Call this when a world is over. Node holds a connection's native parser until it closes, and with it the whole world. */
+export function freeParsers(): void {
+  for (const { parser } of unclosed) {
+    parser?.remove()
+    parser?.close()
+  }
+  unclosed.clear()
+}
+
 /** Node's agent, one for each process: those of a simulated world share the modules that hold it. */
 export class Agent extends real.Agent {
   readonly #settings: real.AgentOptions
@@ -30,7 +49,7 @@ interface RequestAgent {
 
 class SimulatedAgent extends (real.Agent as unknown as new (settings: real.AgentOptions) => real.Agent & RequestAgent) {
   override createConnection(options: { port: number }): Duplex {
-    return net.connect({ port: Number(options.port) })
+    return tracked(net.connect({ port: Number(options.port) }))
   }
 }
 
@@ -55,7 +74,7 @@ export function createServer(options: real.ServerOptions, listener?: real.Reques
   // Node looks for slow senders in real time: then how fast a run is would decide who is cut off
   const server = real.createServer({ ...options, connectionsCheckingInterval: 2 ** 31 - 1 }, listener)
   server.prependListener('request', (_, response) => keepChunksApart(response))
-  const accepting = net.createServer({ allowHalfOpen: true }, socket => server.emit('connection', socket))
+  const accepting = net.createServer({ allowHalfOpen: true }, socket => server.emit('connection', tracked(socket)))
   const close = server.close.bind(server)
   accepting.on('error', error => server.emit('error', error))
   accepting.on('listening', () => server.emit('listening'))
