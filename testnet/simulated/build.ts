@@ -35,7 +35,6 @@ const forOurs: Readonly<Record<string, string>> = {
   fastify: 'fastify.ts',
   fs: 'fs.ts',
   'fs/promises': 'fs-promises.ts',
-  level: 'level.ts',
   'lru-cache': 'lru-cache.ts',
   os: 'os.ts',
   path: 'path.ts',
@@ -47,6 +46,7 @@ const forOurs: Readonly<Record<string, string>> = {
   'testnet/experiments/real/faults/machine.ts': 'fault-machine.ts',
   'testnet/experiments/real/store-files.ts': 'store-files.ts',
   'testnet/experiments/simulated-engine.ts': 'no-simulation.ts',
+  'testnet/network/folder-lock.ts': 'folder-lock.ts',
 }
 
 /** What has the globals. */
