@@ -87,6 +87,8 @@ export class WalletShopper extends Shopper {
   /** Gets back the tokens of payments that vendors refused: only an auditor's word frees them. */
   async reclaim(): Promise<void> {
     await Promise.all(this.wallet.book.openEntries.map(entry => entry.kind === 'payment' && this.#lastWordOn(entry)))
+    // a fault may have begun some that nobody else waits for
+    await this.settle(({ kind }) => kind === 'return')
   }
 
   /** Its payments, with what vendors and auditors have signed about them. */
