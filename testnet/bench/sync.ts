@@ -8,9 +8,9 @@ import type { Progress } from '../network/network.ts'
 import { onBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
+import { fullLoad } from './throughput.ts'
 
-const tokensPerSecondMax = 40_000
-const blocksInFlight = 256
+const { tokensPerSecondMax, blocksInFlight } = fullLoad
 
 /** Resolves when the validator at this address has the final block of a height. */
 async function reachHeight(http: string, height: number, signal: AbortSignal): Promise<void> {
