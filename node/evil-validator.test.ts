@@ -285,10 +285,9 @@ describe('records that only a proposal brings', () => {
     )
   }
 
-  it('are no more than a block may hold, and leave with the block, also after a restart', async () => {
-    const setting = await setUp()
-    const { evil, honest, decide, net } = setting
-    const records = recordsOf(net, 40)
+  /** Proposes records and hands them to whoever asks. Returns the height of the block. */
+  async function propose(setting: Setting, records: readonly SignedRecord[], ...withheld: Digest[]): Promise<number> {
+    const { evil, honest } = setting
     const bytesOf = new Map(records.map(({ digest, bytes }) => [digest, bytes]))
     evil.answer = (request): FetchResponse | 'silence' => {
       if (request.type === 'heldVotes') return { type: 'heldVotes', held: undefined }
@@ -298,9 +297,28 @@ describe('records that only a proposal brings', () => {
     const { view, block, certificate } = await untilItLeads(setting)
     const { network, height } = block.header
     const times = { parent: block.digest, parentOutcome: certificate.outcome, time: Date.now() }
-    const proposal = createBlock({ network, height: height + 1, view, ...times }, [...bytesOf.keys()])
+    const proposal = createBlock({ network, height: height + 1, view, ...times }, [...bytesOf.keys(), ...withheld])
     const frame = evil.proposal(proposal, { parentCertificate: certificate })
     for (const validator of honest) evil.send(validator, frame)
+    return height + 1
+  }
+
+  it('are decided once somebody announces them, although that proposal never is', async () => {
+    const setting = await setUp()
+    const { evil, net } = setting
+    const { signed } = new Hand(net, 'mallory-bank').publication(1, 'ann')
+    const height = await propose(setting, [signed], sha256Hex(noise(9)))
+    await until(() => setting.honest.every(validator => validator.status().pendingRecords === 1))
+    evil.tellAll({ type: 'announcement', digests: [signed.digest] })
+    await net.reach(height)
+    expect((await tipOf(setting)).block.records).toEqual([signed.digest])
+  })
+
+  it('are no more than a block may hold, and leave with the block, also after a restart', async () => {
+    const setting = await setUp()
+    const { decide, net } = setting
+    const records = recordsOf(net, 40)
+    await propose(setting, records)
     const fitting = Math.floor(limits.proposalBytes / records[0]!.bytes.length)
     await net.status(0, ({ pendingRecords }) => Number(pendingRecords) > fitting)
     expect(net.validator(0).status().pendingRecords).toBe(fitting + 1)

@@ -201,9 +201,13 @@ export class Executor {
     return false
   }
 
-  /** Returns whether the record is not here and would be accepted. */
+  /**
+   * Returns whether an announced record is worth fetching. One that only a proposal brought is: it is no work, so
+   * otherwise a leader could keep a record from the others by naming it in a block that loses (P7).
+   */
   lacks(digest: Digest): boolean {
-    return !this.holds(digest) && !this.#options.mempool.isTurnedAway(digest)
+    const { mempool } = this.#options
+    return (mempool.proposedOnly.has(digest) || !this.holds(digest)) && !mempool.isTurnedAway(digest)
   }
 
   /** Returns whether the record is held here, pending or final. */

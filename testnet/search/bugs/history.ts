@@ -60,6 +60,15 @@ export const formerBugs: readonly PlantedBug[] = [
     ),
   ),
   bug(
+    'proposed-record-not-taken-up',
+    'a record that a lost proposal brought is no work, although others announce it',
+    change(
+      'node/replica/executor.ts',
+      'mempool.proposedOnly.has(digest) ||',
+      '(mempool.proposedOnly.has(digest) && !BUG) ||',
+    ),
+  ),
+  bug(
     'claims-relayed-unchecked',
     'banks and auditors submit whatever claim anybody hands them',
     change('cli/channel/escrow/book.ts', 'if (refusal) throw refusedError', 'if (refusal && !BUG) throw refusedError'),
