@@ -2,6 +2,7 @@
 // those who would. A token is free if its auditor has it in no payment and the bank has neither taken it back nor
 // paid for it.
 
+import type { LooseToken } from '../../node/ledger/form.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../shared/config.ts'
 import { isoTime } from '../shared/output.ts'
@@ -48,16 +49,15 @@ async function doubtTokens(book: WalletBook): Promise<number> {
 }
 
 /** Returns take the oldest tokens first. One token cannot stand for all, because it may have been pledged then. */
-async function lacksReturn(parties: Counterparties, { members }: WalletHome, book: WalletBook): Promise<boolean> {
+async function lacksReturn(parties: Counterparties, home: WalletHome, book: WalletBook): Promise<boolean> {
   const now = Date.now()
   const spendable = book.freeTokens().filter(({ group }) => group.payBy > now)
   const oldest = spendable.sort(byAge).slice(0, askedMax)
-  const serials = oldest.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
   // whatever a bank answers instead, it must not stop a payment
-  const states = await statesAt((method, path, body) => parties.bank(method, path, body), serials).catch(() => {})
+  const states = await statesAtBank(parties, home, oldest).catch(() => {})
   // this very wallet may have used it meanwhile
   const isFree = (token: OwnToken): boolean => book.tokens.get(tokenName(token))?.state.kind === 'free'
-  return !!states && oldest.some((token, at) => states.get(serials[at]!) !== 'unknown' && isFree(token))
+  return !!states && oldest.some((token, at) => states[at] !== 'unknown' && isFree(token))
 }
 
 async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, book: WalletBook): Promise<boolean> {
@@ -115,7 +115,7 @@ const askedMax = 2_048
 type Known = 'unknown' | 'queued' | 'consumed'
 
 /** Asks what happened to tokens, by serial number. Throws what asking throws, and `malformed`. */
-export async function statesAt(
+async function statesAt(
   ask: <T>(method: 'POST', path: string, body: unknown) => Promise<T>,
   serials: readonly string[],
 ): Promise<ReadonlyMap<string, Known>> {
@@ -131,6 +131,17 @@ export async function statesAt(
     }
   }
   return states
+}
+
+/** Asks the bank about tokens. Resolves with their states in the same order, and rejects as `statesAt` does. */
+export function statesAtBank(
+  parties: Counterparties,
+  { members }: WalletHome,
+  tokens: readonly LooseToken[],
+): Promise<Known[]> {
+  const serials = tokens.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
+  const asked = statesAt((method, path, body) => parties.bank(method, path, body), serials)
+  return asked.then(states => serials.map(serial => states.get(serial)!))
 }
 
 /**

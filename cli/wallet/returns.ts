@@ -7,11 +7,10 @@ import { limits } from '../../proto/limits.ts'
 import { signPayload } from '../../proto/token.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
-import { serialText } from '../shared/serial.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { PaymentEntry, ReturnEntry } from './entries.ts'
-import { statesAt } from './restored.ts'
+import { statesAtBank } from './restored.ts'
 import { byAge, type OwnToken } from './rules.ts'
 import type { WalletHome } from './wallet.ts'
 
@@ -62,13 +61,12 @@ function signReturn(home: WalletHome, number: number, of: readonly LooseToken[],
 
 /** Asks the bank which of these tokens are used. */
 async function usedOf(
-  { members }: WalletHome,
+  home: WalletHome,
   parties: Counterparties,
   tokens: readonly LooseToken[],
 ): Promise<Set<LooseToken>> {
-  const serials = tokens.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
-  const states = await statesAt((method, path, body) => parties.bank(method, path, body), serials)
-  return new Set(tokens.filter((_, at) => states.get(serials[at]!) === 'consumed'))
+  const states = await statesAtBank(parties, home, tokens)
+  return new Set(tokens.filter((_, at) => states[at] === 'consumed'))
 }
 
 /**
