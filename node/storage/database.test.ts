@@ -61,15 +61,6 @@ describe('memory database as a disk', () => {
     expect(await values(copy)).toEqual([1, 3])
   })
 
-  test('a batch that does not fit is refused whole, and so is every later one', async () => {
-    const database = createMemoryDatabase({ capacityBytes: 40 })
-    await database.write([put(1, 1)], { sync: true })
-    const full = expect.objectContaining({ code: 'disk_full' })
-    await expect(database.write([put(1, 2), put(2, 2), put(3, 2)], { sync: true })).rejects.toThrow(full)
-    await expect(database.write([put(1, 3)], { sync: true })).rejects.toThrow(full)
-    expect(await values(database)).toEqual([1])
-  })
-
   test('every damaged bit of a value is noticed, and so is a value under a wrong key', async () => {
     const database = createMemoryDatabase()
     await database.write([put(1, 1), put(2, 1)], { sync: true })

@@ -1,16 +1,8 @@
 // The storage port in memory, for tests and simulations. Passes the same tests as level-database.ts, and its disk can
-// lose power, rot and fill up.
+// lose power and rot.
 import { toLatin1 } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import {
-  checksumBytes,
-  type Database,
-  fromStored,
-  type IterateOptions,
-  toStored,
-  type WriteOp,
-  wholeRange,
-} from './database.ts'
+import { type Database, fromStored, type IterateOptions, toStored, type WriteOp, wholeRange } from './database.ts'
 import type { KeyRange } from './keys.ts'
 
 /** A database with the failures of a disk. */
@@ -28,33 +20,26 @@ export interface MemoryDatabase extends Database {
   damage(key: Uint8Array, change: (stored: Uint8Array) => Uint8Array | undefined): void
 }
 
-export interface MemoryDatabaseOptions {
-  /** Bytes of keys and values above which writes fail with `disk_full`. */
-  readonly capacityBytes?: number
-}
-
 type Rows = Map<string, Uint8Array>
-type Undo = [key: string, before: Uint8Array | undefined]
+type Change = [key: string, stored: Uint8Array | undefined]
 
 const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'))
 
 /** Creates an empty database in memory. */
-export function createMemoryDatabase(options: MemoryDatabaseOptions = {}): MemoryDatabase {
-  return new MemoryStore(new Map(), options)
+export function createMemoryDatabase(): MemoryDatabase {
+  return new MemoryStore(new Map())
 }
 
 class MemoryStore implements MemoryDatabase {
   readonly #rows: Rows
-  readonly #options: MemoryDatabaseOptions
-  #unsynced: Undo[][] = []
+  /** What would undo each write since the last sync. */
+  #unsynced: Change[][] = []
   #sorted: string[] | undefined
   #bytes = 0
-  #failure: MupibError | undefined
   #closed = false
 
-  constructor(rows: Rows, options: MemoryDatabaseOptions) {
+  constructor(rows: Rows) {
     this.#rows = rows
-    this.#options = options
     for (const [key, stored] of rows) this.#bytes += key.length + stored.length
   }
 
@@ -78,13 +63,10 @@ class MemoryStore implements MemoryDatabase {
 
   async write(ops: readonly WriteOp[], { sync }: { readonly sync: boolean }): Promise<void> {
     this.#assertOpen()
-    if (this.#failure !== undefined) throw this.#failure
-    const changes: Rows = new Map()
-    for (const op of ops) changes.set(toLatin1(op.key), op.type === 'put' ? toStored(op.key, op.value) : nothing)
-    this.#reserve(changes)
-    this.#unsynced.push(
-      [...changes].map(([key, stored]) => [key, this.#set(key, stored === nothing ? undefined : stored)]),
+    const changes = ops.map(
+      (op): Change => [toLatin1(op.key), op.type === 'put' ? toStored(op.key, op.value) : undefined],
     )
+    this.#unsynced.push(changes.map(([key, stored]) => [key, this.#set(key, stored)]))
     if (sync) this.#unsynced = []
   }
 
@@ -106,7 +88,6 @@ class MemoryStore implements MemoryDatabase {
       for (const [key, before] of undos.reverse()) this.#set(key, before)
     }
     this.#unsynced = []
-    this.#failure = undefined
     this.#closed = false
   }
 
@@ -118,7 +99,7 @@ class MemoryStore implements MemoryDatabase {
         else rows.set(key, before)
       }
     }
-    return new MemoryStore(rows, this.#options)
+    return new MemoryStore(rows)
   }
 
   keys(): Uint8Array[] {
@@ -134,19 +115,6 @@ class MemoryStore implements MemoryDatabase {
 
   #assertOpen(): void {
     if (this.#closed) throw new MupibError('stopped', 'the store is closed')
-  }
-
-  /** Fails the whole batch if it does not fit. */
-  #reserve(changes: Rows): void {
-    let bytes = this.#bytes
-    for (const [key, stored] of changes) {
-      const before = this.#rows.get(key)
-      if (before !== undefined) bytes -= key.length + before.length
-      if (stored !== nothing) bytes += key.length + stored.length
-    }
-    if (bytes <= (this.#options.capacityBytes ?? Number.POSITIVE_INFINITY)) return
-    this.#failure = new MupibError('disk_full', `disk full: ${bytes} bytes do not fit into the memory store`)
-    throw this.#failure
   }
 
   /** Stores or removes a row and returns the old one. */
@@ -167,9 +135,6 @@ class MemoryStore implements MemoryDatabase {
     return this.#sorted.slice(lowerBound(this.#sorted, toLatin1(gte)), lowerBound(this.#sorted, toLatin1(lt)))
   }
 }
-
-// Stands for a deletion in a batch; shorter than any stored value.
-const nothing = new Uint8Array(checksumBytes - 1)
 
 /** Returns the index of the first entry not below `key`. Latin-1 text sorts like its bytes. */
 function lowerBound(sorted: readonly string[], key: string): number {
