@@ -3,7 +3,7 @@ import * as fs from 'node:fs'
 import type { AdversaryName } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { buildSimulated } from '../simulated/build.ts'
+import { loadSimulated } from '../simulated/build.ts'
 import { patchesOf, plant } from './bugs/change.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import type { Scenario } from './consensus/scenario.ts'
@@ -66,9 +66,7 @@ const consensusBugNamed = (name: string | undefined) => consensusBugs.find(bug =
 /** Loads the simulation of consensus alone; with a planted bug, if one is named. */
 async function loadConsensus(bug: string | undefined): Promise<typeof import('./consensus/index.ts')> {
   plant(consensusBugNamed(bug))
-  return import(
-    await buildSimulated('testnet/search/consensus/index.ts', bug === undefined ? [] : patchesOf(consensusBugs))
-  )
+  return loadSimulated('testnet/search/consensus/index.ts', bug === undefined ? [] : patchesOf(consensusBugs))
 }
 
 /** Builds what the search runs, so that its processes need not each do so. */

@@ -1,7 +1,7 @@
 // Schedules of the whole system: a seed draws an experiment, the programs run it in a simulated world, and every rule is checked.
 import type { EngineRun } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/manifest.ts'
-import { buildSimulated } from '../simulated/build.ts'
+import { loadSimulated } from '../simulated/build.ts'
 import { type PlantedBug, patchesOf, plant } from './bugs/change.ts'
 import { drawExperiment } from './draw-experiment.ts'
 import { plantedBugs } from './planted-bugs.ts'
@@ -32,8 +32,9 @@ const eventsMaxOf = ({ network }: Manifest): number => 12_500 * network.validato
 
 /** Runs the schedule of a seed to its end. */
 export async function runWholeSchedule(seed: number, { bug, print }: WholeOptions = {}): Promise<WholeResult> {
-  const { runSimulated }: typeof import('../simulated/experiment.ts') = await import(
-    await buildSimulated('testnet/simulated/experiment.ts', bug === undefined ? [] : patchesOf(plantedBugs))
+  const { runSimulated } = await loadSimulated<typeof import('../simulated/experiment.ts')>(
+    'testnet/simulated/experiment.ts',
+    bug === undefined ? [] : patchesOf(plantedBugs),
   )
   const reached = plant(bug)
   const manifest = drawExperiment(seed)

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest'
-import { buildSimulated } from './build.ts'
+import { loadSimulated } from './build.ts'
 
 type Fixture = typeof import('./build.fixture.ts')
 
 /** Runs code as the only process of a world, for a second. */
 async function inWorld(start: (fixture: Fixture) => void): Promise<void> {
-  const fixture: Fixture = await import(await buildSimulated('testnet/simulated/build.fixture.ts'))
+  const fixture = await loadSimulated<Fixture>('testnet/simulated/build.fixture.ts')
   const scheduler = new fixture.Scheduler(1)
   scheduler.after(0, scheduler.party('a').start(), () => start(fixture))
   await scheduler.run({ until: 1_000 })
@@ -13,7 +13,7 @@ async function inWorld(start: (fixture: Fixture) => void): Promise<void> {
 
 describe('the simulated build', () => {
   it('runs code in virtual time and with the chance of a seed', async () => {
-    const { Scheduler, wander }: Fixture = await import(await buildSimulated('testnet/simulated/build.fixture.ts'))
+    const { Scheduler, wander } = await loadSimulated<Fixture>('testnet/simulated/build.fixture.ts')
     const play = async (seed: number): Promise<unknown[]> => {
       const scheduler = new Scheduler(seed)
       let seen: unknown[] = []
@@ -50,11 +50,9 @@ describe('the simulated build', () => {
   it('plants bugs, and refuses those that do not fit', async () => {
     const file = 'node/p2p/backoff.ts'
     const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: '7' }]
-    const { systemRandom }: typeof import('../../node/p2p/backoff.ts') = await import(
-      await buildSimulated(file, planted)
-    )
+    const { systemRandom } = await loadSimulated<typeof import('../../node/p2p/backoff.ts')>(file, planted)
     expect(systemRandom()).toBe(7)
-    await expect(buildSimulated(file, [{ file, find: 'not there', replace: '' }])).rejects.toThrow(
+    await expect(loadSimulated(file, [{ file, find: 'not there', replace: '' }])).rejects.toThrow(
       'stands there 0 times',
     )
   })

@@ -166,3 +166,16 @@ export async function buildSimulated(entry: string, patches: readonly Patch[] = 
   publish(`${name}.json`, JSON.stringify({ file, stamps }))
   return pathToFileURL(file).href
 }
+
+const loaded = new Map<string, Promise<unknown>>()
+
+/**
+ * Builds a module as `buildSimulated` does, and imports it. A process does so once: checking every source again would take a
+ * tenth of a short schedule, and an edit would change the program in the middle of a search.
+ */
+export function loadSimulated<Module>(entry: string, patches: readonly Patch[] = []): Promise<Module> {
+  const name = JSON.stringify([entry, patches])
+  const module = loaded.get(name) ?? buildSimulated(entry, patches).then(url => import(url))
+  loaded.set(name, module)
+  return module as Promise<Module>
+}

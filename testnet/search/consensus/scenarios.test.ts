@@ -3,14 +3,12 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, test } from 'vitest'
-import { buildSimulated } from '../../simulated/build.ts'
+import { loadSimulated } from '../../simulated/build.ts'
 
 const folder = path.join(import.meta.dirname, 'scenarios')
 
 test.for(fs.readdirSync(folder))('%s', async name => {
-  const { replay }: typeof import('./index.ts') = await import(
-    await buildSimulated('testnet/search/consensus/index.ts')
-  )
+  const { replay } = await loadSimulated<typeof import('./index.ts')>('testnet/search/consensus/index.ts')
   const file = path.join(folder, name)
   const text = fs.readFileSync(file, 'utf8')
   const actual = await replay(text)
