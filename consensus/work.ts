@@ -31,7 +31,7 @@ function hasPendingRecord(core: Core): boolean {
     // Under load the lengths decide, and this is asked for every record that arrives.
     const found =
       core.pending.size > lists.reduce((sum, { length }) => sum + length, 0) ||
-      core.pending.size > lists.flat().filter(record => core.pending.has(record)).length
+      core.pending.size > lists.reduce((sum, list) => sum + list.filter(record => core.pending.has(record)).length, 0)
     core.outside = { revision: core.revision, head, found }
   }
   return core.outside.found

@@ -11,12 +11,20 @@ const root = new URL('../..', import.meta.url)
 export function forkTypeScript(file: URL, args: readonly string[], options: ForkOptions): ChildProcess {
   const built = freshBuild(file.href.slice(root.href.length))
   if (built) return fork(fileURLToPath(built), [...args], options)
-  const execArgv = needsLoader ? ['--import', import.meta.resolve('tsx')] : []
+  const execArgv = [...(options.execArgv ?? []), ...(needsLoader ? ['--import', import.meta.resolve('tsx')] : [])]
   return fork(fileURLToPath(file), [...args], { ...options, execArgv })
 }
 
+// Every core is busy, so helper threads of the collector only get in the way. With room for young objects, most of a
+// short task is garbage before it is copied.
+const workerFlags = ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64']
+
 const startWorker = (file: URL): ChildProcess =>
-  forkTypeScript(file, [], { serialization: 'advanced', stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+  forkTypeScript(file, [], {
+    execArgv: workerFlags,
+    serialization: 'advanced',
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  })
 
 export interface CoreWork<Order, Answer> {
   /** The next order; undefined once there is none left. */

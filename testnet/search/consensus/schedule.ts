@@ -98,8 +98,9 @@ class Schedule implements World {
       this.#isCaught = true
       return
     }
+    const observation = { at: this.scheduler.now, node: validator.position, ...observed }
     for (const invariant of this.#invariants) {
-      const text = invariant.observe({ ...observed, at: this.scheduler.now, node: validator.position })
+      const text = invariant.observe(observation)
       if (text !== undefined) this.#violate(invariant.name, text)
     }
   }

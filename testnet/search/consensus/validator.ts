@@ -264,7 +264,8 @@ export class Validator implements End {
   }
 
   hasDecided(record: Digest): boolean {
-    return this.replica !== undefined && this.#home!.chain.isDecided(record)
+    // asked after every event, and a look into the mempool is cheaper than one into the store
+    return this.replica !== undefined && !this.replica.executor.held(record) && this.#home!.chain.isDecided(record)
   }
 
   #see(observed: Observed, to?: number): void {
