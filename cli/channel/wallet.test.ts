@@ -15,6 +15,7 @@ import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
+import { atMost } from '../shared/timers.ts'
 import { identify, openAccount } from '../testing/bank.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
 import { openVendorHome } from '../vendor/home.ts'
@@ -227,6 +228,21 @@ describe('a channel of a wallet', () => {
     const settled = await closeChannel(pair.whose, channel, { alone: true, wait: true })
     expect(settled).toMatchObject({ state: 'settled', by: 'client', index: 8 })
     expect(await pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n })
+  })
+
+  it('is ended by the client alone without waiting for a vendor that answers once and then stalls', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    await pair.pay(8)
+    const vendor = pair.till.channels!
+    // without an address, the client asks again
+    const nowhere = { ...(await vendor.show(channel)), multiaddrs: [] }
+    const stalled = new Promise<typeof nowhere>(resolve => pair.world.onClose(async () => resolve(nowhere)))
+    const show = vi.spyOn(vendor, 'show').mockResolvedValueOnce(nowhere).mockReturnValue(stalled)
+    const closing = closeChannel(pair.whose, channel, { alone: true, wait: false })
+    // a call to a vendor is given up only after 45 seconds
+    expect(await atMost(20_000, closing)).toMatchObject({ state: 'closing', index: 8 })
+    expect(show).toHaveBeenCalledTimes(2)
   })
 
   it('is not ended alone by an old copy of the wallet, which would count as cheating', async () => {
