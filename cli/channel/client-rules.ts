@@ -219,6 +219,8 @@ function held(context: ClientContext, state: ClientState, index: number, word: U
     const { served, phase } = stopped
     return still(stopped, { type: 'persist', served, phase }, { type: 'fault', reason: 'holds_more' })
   }
+  // otherwise a few bytes, sent over and over, would have the client read and send all its payments each time
+  if (state.isAnswered) return still(state)
   const effects: ClientEffect[] = []
   if (index < state.made) effects.push({ type: 'resend', from: index + 1, to: state.made })
   if (state.phase === 'closing') effects.push({ type: 'send', message: closeMessage(context, state) })

@@ -171,6 +171,12 @@ describe('a client', () => {
     expect(pair.tellClient({ type: 'close_alone', now: 0 })).toEqual(refused)
   })
 
+  it('sends what is missing only once on a connection (CC3)', () => {
+    const pair = pairOf().pay(3)
+    const message = { type: 'held', index: 0, word: pair.clientStored[0]!.word } as const
+    expect(pair.tellClient({ type: 'received', message })).toEqual([])
+  })
+
   it('pays nothing after a start until the vendor has answered (CC3)', () => {
     const pair = pairOf().pay(3)
     pair.client = resumedClient(pair.channel.client, pair.clientStored[0]!, pair.clientStored[2]!, 2, 'open')

@@ -1,6 +1,8 @@
 // Client and vendor over real streams: accepted, paid, disconnected, crashed, resumed, closed.
+
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { createHost, type Host } from '../../node/p2p/host.ts'
+import { openSession } from '../../node/p2p/sessions.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'
 import { linkOf } from '../../proto/channel/payment.ts'
@@ -10,9 +12,10 @@ import { sha256, zeroDigest } from '../../proto/hash.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { lockSuite, openChain } from '../../proto/locks/suites.ts'
 import type { ChannelState } from '../../proto/verdict.ts'
-import { ChannelClient, draftChannel } from './client.ts'
+import { ChannelClient, channelProtocol, draftChannel } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { channelLimits } from './limits.ts'
+import { type ClientMessage, encodeMessage } from './messages.ts'
 import { ChannelStore } from './store.ts'
 import { ChannelVendor, type ChannelVendorOptions } from './vendor.ts'
 import { stepVendor } from './vendor-rules.ts'
@@ -127,6 +130,22 @@ class World {
     this.client.connect(this.#clientHost, [this.#address])
   }
 
+  /** Sends messages on a new stream of the client, and waits until the vendor ends it. */
+  sendUntilCut(messages: readonly ClientMessage[]): Promise<void> {
+    return new Promise(resolve => {
+      const session = openSession({
+        host: this.#clientHost,
+        peerId: this.#vendorHost.peerId,
+        protocol: channelProtocol,
+        multiaddrs: [this.#address],
+        random: () => 0,
+        onUp: () => messages.map(message => session.send(encodeMessage(message))),
+        onFrame: () => {},
+        onDown: () => resolve(session.close()),
+      })
+    })
+  }
+
   async crashClient(): Promise<void> {
     this.clientDisk.crash()
     await this.client.stop()
@@ -178,6 +197,17 @@ describe('a channel over streams', () => {
     expect(world.served).toHaveLength(21)
     expect(claim).toMatchObject({ form: 'joint', index: 21 })
     expect(world.claims.vendor).toEqual([claim])
+  })
+
+  it('delivers nothing again for a second hello on one stream', async () => {
+    const world = await ready()
+    await world.pay(3)
+    await world.client.stop()
+    const start = world.vendorStore.payment(world.channel, 0)!
+    const hello: ClientMessage = { type: 'hello', channel: world.channel, start, made: 3, served: 0 }
+    await world.sendUntilCut([hello, hello, hello])
+    await world.vendor.stop()
+    expect(world.served).toEqual([1, 2, 3, 1, 2, 3])
   })
 
   it('never keeps its vendor busy with more than a few slow locks at once', async () => {

@@ -87,8 +87,8 @@ class VendorChannel {
     const locksMax = channelLimits.turnLocks[terms.suite]
     this.#turns = new Turns(locksMax, async inputs => {
       try {
-        // whoever floods a channel with payments delays only that channel
-        if (inputs[0]?.message.type === 'payment') await pace.next()
+        // whoever floods a channel delays only that channel
+        if (inputs[0]?.link) await pace.next()
         await this.#turn(inputs)
       } catch (error) {
         options.onFailure?.(error)
@@ -236,6 +236,11 @@ export interface VendorProgress {
   readonly checked: number
 }
 
+interface StreamState {
+  isGreeted: boolean
+  channel: VendorChannel | undefined
+}
+
 const isLive = (state: ChannelState | undefined): boolean => state === 'open' || state === 'closing'
 
 /** All channels of a vendor. */
@@ -262,7 +267,7 @@ export class ChannelVendor {
       frameBytesMax: channelLimits.frameBytes,
       queueBytesMax: channelLimits.queueBytes,
       onSession: link => {
-        const state = { channel: undefined as VendorChannel | undefined }
+        const state: StreamState = { isGreeted: false, channel: undefined }
         return { onFrame: frame => this.#take(link, state, decodeClientMessage(frame)) }
       },
     })
@@ -336,9 +341,12 @@ export class ChannelVendor {
     return loading
   }
 
-  async #take(link: Link, state: { channel: VendorChannel | undefined }, message: ClientMessage): Promise<void> {
+  async #take(link: Link, state: StreamState, message: ClientMessage): Promise<void> {
     const answer = (reply: VendorMessage): boolean => link.send(encodeMessage(reply))
     if (message.type === 'hello') {
+      // each one has units delivered again (CV4), which costs the vendor far more than the client
+      if (state.isGreeted) return link.close()
+      state.isGreeted = true
       const client = publicKeyFromPeerId(link.peerId)
       const terms = this.#options.store.channel(message.channel)?.terms
       const isClient = !!terms && !!client && bytesEqual(client, terms.client)
