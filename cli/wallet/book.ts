@@ -1,11 +1,12 @@
 // A wallet's tokens and open entries in memory, on top of its store. An event takes effect here at once, so that no
 // two payments use the same token, and resolves once it is on disk.
 import type { WriteOp } from '../../node/storage/database.ts'
-import { type Entry, isOpenEntry } from './entries.ts'
+import { type Entry, isOpenEntry, type Withdrawal } from './entries.ts'
 import {
   changesOf,
   type OwnToken,
   type TokenName,
+  type TokenState,
   type Totals,
   tokenName,
   totalsAfter,
@@ -45,9 +46,14 @@ export class WalletBook {
     return this.#tokens
   }
 
-  /** Returns the free tokens in a new array, including those that are too old to pay with. */
-  freeTokens(): OwnToken[] {
-    return [...this.#tokens.values()].filter(({ state }) => state.kind === 'free')
+  /** Returns the tokens in a state as a new array, including those that are too old to pay with. */
+  tokensIn(kind: TokenState['kind']): OwnToken[] {
+    return [...this.#tokens.values()].filter(({ state }) => state.kind === kind)
+  }
+
+  /** Returns whether a token is in the state in which it was read. The wallet goes on while somebody is asked about it. */
+  isUnchanged(token: OwnToken): boolean {
+    return this.#tokens.get(tokenName(token))?.state.kind === token.state.kind
   }
 
   get totals(): Totals {
@@ -78,10 +84,10 @@ export class WalletBook {
     return this.#write([...operations, ...[events].flat().flatMap(event => this.#apply(event)), ...more])
   }
 
-  /** Removes an entry that came to nothing. */
-  drop(entry: Entry): Promise<void> {
+  /** Removes an order that the bank refused. */
+  drop(entry: Withdrawal): Promise<void> {
     this.#open.delete(entry.number)
-    return this.#write(this.store.dropEntry(entry.number))
+    return this.#write(this.store.dropOrder(entry))
   }
 
   /** Applies an event to tokens that belongs to no entry. */

@@ -177,13 +177,17 @@ function addReturn(user: Command): void {
     chosen(user.command('return').description('give free tokens back to the bank, which refunds them'))
       .option('--count <n>', 'how many; those first that run out first', wholeNumber(1))
       .option('--all', 'all of them')
-      .action((options: UserOptions & { count?: number; all?: boolean }, command: Command) =>
+      .option(
+        '--unchecked',
+        'those that the auditor does not clear after a restore; any that you did spend count as spent twice',
+      )
+      .action((options: UserOptions & { count?: number; all?: boolean; unchecked?: boolean }, command: Command) =>
         withWallet(command, options, async (wallet, output) => {
-          if ((options.count === undefined) !== (options.all === true)) {
+          if ([options.count, options.all, options.unchecked].filter(Boolean).length !== 1) {
             const { MupibError } = await import('../../proto/errors.ts')
-            throw new MupibError('usage', 'how many? --count N or --all')
+            throw new MupibError('usage', 'how many? --count N, --all or --unchecked')
           }
-          const outcomes = await wallet.returnTokens(options.count)
+          const outcomes = await (options.unchecked ? wallet.returnUnchecked() : wallet.returnTokens(options.count))
           const rows = await Promise.all(outcomes.map(outcomeJson))
           output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows))
           const problem = outcomes.find(outcome => outcome.problem)?.problem

@@ -11,6 +11,7 @@ import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { dyingAt, kept, PartyWorld } from '../testing/party-world.ts'
+import type { Withdrawal } from './entries.ts'
 import { backUp, restoreWallet, withWallet } from './operations.ts'
 import { beginReturns } from './returns.ts'
 import type { Wallet } from './wallet.ts'
@@ -227,7 +228,7 @@ describe('a wallet whose folder is an old copy', () => {
 
   it('does not pay with tokens that were given back since, also if older ones were pledged then', async () => {
     const old = await oldCopy(async wallet => {
-      await wallet.book.apply({ type: 'pledge', to: 'ab'.repeat(32), tokens: wallet.book.freeTokens().slice(0, 1) })
+      await wallet.book.apply({ type: 'pledge', to: 'ab'.repeat(32), tokens: wallet.book.tokensIn('free').slice(0, 1) })
       await wallet.returnTokens(1)
     })
     await expect(old.pay(newspaper('kiosk', 3n))).rejects.toMatchObject({ code: 'store_behind' })
@@ -270,6 +271,51 @@ describe('a wallet whose folder is an old copy', () => {
     await beginReturns(old.home, old.book, undefined)
     await old.recover()
     expect(old.balance()).toMatchObject({ returning: 0, open: 0, totals: { returned: 7, lost: 3 } })
+  })
+
+  it('leaves tokens in the auditor’s queue out of such a return', async () => {
+    const old = await oldCopy(async wallet => {
+      await wallet.returnTokens(1)
+      await wallet.pay(newspaper('kiosk', 3n))
+    })
+    await beginReturns(old.home, old.book, undefined)
+    await old.recover()
+    expect(old.balance()).toMatchObject({ unchecked: 3, open: 0, totals: { returned: 6, lost: 1 } })
+  })
+
+  it.each(['consumed', 'queued'])('gets its money back although its auditor calls every token %s', async lie => {
+    const old = await oldCopy(wallet => wallet.returnTokens(3))
+    const auditor = await worlds[0]!.scriptedAuditor()
+    auditor.tokenState = () => lie
+    const longAgo = old.book.store.putRestoration({ restoredAt: 2, backedUpAt: 1 })
+    await old.book.apply({ type: 'doubt', tokens: old.book.tokensIn('free') }, [longAgo])
+    await old.checkRestored()
+    await old.returnUnchecked()
+    expect(worlds[0]!.moneyOf(old)).toBe(20n)
+  })
+
+  it('is not what a refused order shows that somebody sent again', async () => {
+    const wallet = await oldCopy(async () => {})
+    const { bank } = worlds[0]!
+    const issued = vi.spyOn(bank, 'issueFinal')
+    await expect(wallet.withdraw(11)).rejects.toMatchObject({ code: 'insufficient_funds' })
+    await wallet.returnTokens(1)
+    await bank.issueFinal(issued.mock.calls[0]![0])
+    await wallet.recover(true)
+    expect(wallet.balance()).toMatchObject({ tokens: 20, unchecked: 0 })
+  })
+
+  it('asks its bank again once an open order has brought tokens', async () => {
+    let order: Withdrawal
+    const old = await oldCopy(async wallet => {
+      await wallet.book.apply({ type: 'pledge', to: 'ab'.repeat(32), tokens: wallet.book.tokensIn('free') })
+      order = await wallet.withdraw(10)
+      await wallet.returnTokens()
+    })
+    await old.book.note({ ...order!, number: old.book.nextNumber(), publication: undefined })
+    await expect(old.pay(newspaper('kiosk', 11n))).rejects.toMatchObject({ code: 'insufficient_tokens' })
+    await old.recover()
+    await expect(old.pay(newspaper('kiosk', 11n))).rejects.toMatchObject({ code: 'store_behind' })
   })
 
   it('signs nothing, finds out what it has left, and is charged with nothing', async () => {

@@ -12,7 +12,7 @@ import { atMost } from '../shared/timers.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
 import { orderedAt } from './order-names.ts'
-import { byAge, type OwnToken, tokenName } from './rules.ts'
+import { byAge } from './rules.ts'
 import type { Restoration } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
@@ -40,10 +40,10 @@ export async function refuseOldCopy(parties: Counterparties, home: WalletHome, b
 }
 
 /** Treats the store as restored just now. Returns how many tokens became unchecked. */
-async function doubtTokens(book: WalletBook): Promise<number> {
+export async function doubtTokens(book: WalletBook): Promise<number> {
   let backedUpAt = 0
   for await (const { time } of book.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
-  const free = book.freeTokens()
+  const free = book.tokensIn('free')
   await book.apply({ type: 'doubt', tokens: free }, [book.store.putRestoration({ restoredAt: Date.now(), backedUpAt })])
   return free.length
 }
@@ -51,13 +51,11 @@ async function doubtTokens(book: WalletBook): Promise<number> {
 /** Returns take the oldest tokens first. One token cannot stand for all, because it may have been pledged then. */
 async function lacksReturn(parties: Counterparties, home: WalletHome, book: WalletBook): Promise<boolean> {
   const now = Date.now()
-  const spendable = book.freeTokens().filter(({ group }) => group.payBy > now)
+  const spendable = book.tokensIn('free').filter(({ group }) => group.payBy > now)
   const oldest = spendable.sort(byAge).slice(0, askedMax)
   // whatever a bank answers instead, it must not stop a payment
-  const states = await statesAtBank(parties, home, oldest).catch(() => {})
-  // this very wallet may have used it meanwhile
-  const isFree = (token: OwnToken): boolean => book.tokens.get(tokenName(token))?.state.kind === 'free'
-  return !!states && oldest.some((token, at) => states[at] !== 'unknown' && isFree(token))
+  const states = await statesAt('bank', parties, home, oldest).catch(() => {})
+  return !!states && oldest.some((token, at) => states[at] !== 'unknown' && book.isUnchanged(token))
 }
 
 async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, book: WalletBook): Promise<boolean> {
@@ -100,11 +98,13 @@ export async function findOrders(
     // a backup has tokens without the orders that brought them
     const hasTokens = certificates.some(({ fingerprint }) => book.store.hasGroup(fingerprint, publication))
     if (known.has(order) || hasTokens) continue
-    if ((orderedAt(order, seed) ?? 0) > (book.store.restoration()?.restoredAt ?? 0)) await doubtTokens(book)
-    const restoredAt = book.store.restoration()?.restoredAt
-    if (restoredAt === undefined) continue
-    const number = book.nextNumber()
-    await book.note({ kind: 'withdrawal', number, time: restoredAt, order, count, publication: undefined })
+    const namedAt = orderedAt(order, seed) ?? 0
+    // whoever saw an order that the bank refused can send it again, so that one says nothing about the store
+    const wasRefused = namedAt > 0 && book.store.wasRefused(order)
+    if (!wasRefused && namedAt > (book.store.restoration()?.restoredAt ?? 0)) await doubtTokens(book)
+    const time = wasRefused ? namedAt : book.store.restoration()?.restoredAt
+    if (time !== undefined)
+      await book.note({ kind: 'withdrawal', number: book.nextNumber(), time, order, count, publication: undefined })
   }
 }
 
@@ -114,34 +114,29 @@ const askedMax = 2_048
 /** What a bank or an auditor knows about a token: nothing, that it is in an undecided payment, or that it is used. */
 type Known = 'unknown' | 'queued' | 'consumed'
 
-/** Asks what happened to tokens, by serial number. Throws what asking throws, and `malformed`. */
-async function statesAt(
-  ask: <T>(method: 'POST', path: string, body: unknown) => Promise<T>,
-  serials: readonly string[],
-): Promise<ReadonlyMap<string, Known>> {
-  const states = new Map<string, Known>()
-  for (let from = 0; from < serials.length; from += askedMax) {
-    const part = serials.slice(from, from + askedMax)
-    const reply = await ask<{ states?: Record<string, unknown> }>('POST', '/tokens/state', { serials: part })
-    for (const serial of part) {
+/** Asks what happened to tokens. Returns their states in the same order. Throws what asking throws, and `malformed`. */
+export async function statesAt(
+  party: 'bank' | 'auditor',
+  parties: Counterparties,
+  { members, own }: WalletHome,
+  tokens: readonly LooseToken[],
+): Promise<Known[]> {
+  const states: Known[] = []
+  for (let from = 0; from < tokens.length; from += askedMax) {
+    const serials = tokens
+      .slice(from, from + askedMax)
+      .map(({ group, index }) => serialText(members, group.bank, group.publication, index))
+    const request = ['POST', '/tokens/state', { serials }] as const
+    const reply: { states?: Record<string, unknown> } =
+      party === 'bank' ? await parties.bank(...request) : await parties.auditor(own.auditor, ...request)
+    for (const serial of serials) {
       const state = reply.states?.[serial]
       if (state !== 'unknown' && state !== 'queued' && state !== 'consumed')
         throw new MupibError('malformed', `no state of token ${serial} in the answer`)
-      states.set(serial, state)
+      states.push(state)
     }
   }
   return states
-}
-
-/** Asks the bank about tokens. Resolves with their states in the same order, and rejects as `statesAt` does. */
-export function statesAtBank(
-  parties: Counterparties,
-  { members }: WalletHome,
-  tokens: readonly LooseToken[],
-): Promise<Known[]> {
-  const serials = tokens.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
-  const asked = statesAt((method, path, body) => parties.bank(method, path, body), serials)
-  return asked.then(states => serials.map(serial => states.get(serial)!))
 }
 
 /**
@@ -150,33 +145,26 @@ export function statesAtBank(
  */
 export async function checkRestored(
   parties: Counterparties,
-  { genesis, members, own }: WalletHome,
+  home: WalletHome,
   book: WalletBook,
   { restoredAt }: Restoration,
 ): Promise<void> {
-  const unchecked = new Map<string, OwnToken>()
-  for (const token of book.tokens.values()) {
-    const { bank, publication } = token.group
-    if (token.state.kind === 'unchecked') unchecked.set(serialText(members, bank, publication, token.index), token)
-  }
-  if (unchecked.size === 0) return
-  const surely = restoredAt + genesis.timing.paymentMs
+  const unchecked = book.tokensIn('unchecked')
+  if (unchecked.length === 0) return
+  const surely = restoredAt + home.genesis.timing.paymentMs
   if (Date.now() <= surely)
     throw new MupibError('too_early', `payments from before the restore may run until ${isoTime(surely)}`, {
       hint: 'mupib user recover after that; until then these tokens pay for nothing',
-      unchecked: unchecked.size,
+      unchecked: unchecked.length,
     })
-  const serials = [...unchecked.keys()]
   const [atAuditor, atBank] = await Promise.all([
-    statesAt((method, path, body) => parties.auditor(own.auditor, method, path, body), serials),
-    statesAt((method, path, body) => parties.bank(method, path, body), serials),
+    statesAt('auditor', parties, home, unchecked),
+    statesAt('bank', parties, home, unchecked),
   ])
-  const free: OwnToken[] = []
-  const used: OwnToken[] = []
-  for (const [serial, token] of unchecked) {
-    const states = [atAuditor.get(serial), atBank.get(serial)]
-    if (states.includes('consumed')) used.push(token)
-    else if (!states.includes('queued')) free.push(token)
-  }
+  // An auditor's word alone ends no token. If it is true, the bank will say the same once it has paid.
+  const used = unchecked.filter((token, at) => atBank[at] === 'consumed' && book.isUnchanged(token))
+  const free = unchecked.filter(
+    (token, at) => atBank[at] === 'unknown' && atAuditor[at] === 'unknown' && book.isUnchanged(token),
+  )
   if (free.length + used.length > 0) await book.apply({ type: 'check', free, used })
 }

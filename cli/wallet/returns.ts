@@ -10,8 +10,8 @@ import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { PaymentEntry, ReturnEntry } from './entries.ts'
-import { statesAtBank } from './restored.ts'
-import { byAge, type OwnToken } from './rules.ts'
+import { doubtTokens, statesAt } from './restored.ts'
+import { byAge, type OwnToken, type WalletEvent } from './rules.ts'
 import type { WalletHome } from './wallet.ts'
 
 /** Splits tokens into parts that fit into one record each. */
@@ -33,23 +33,32 @@ function partsOf(tokens: readonly OwnToken[]): OwnToken[][] {
   return parts.map(part => part.tokens)
 }
 
-/** Signs free tokens back to the bank and stores that. Throws `insufficient_tokens`. */
+/** Signs tokens back to the bank and stores that: `count` of them, or all. Throws `insufficient_tokens`. */
 export async function beginReturns(
   home: WalletHome,
   book: WalletBook,
   count: number | undefined,
+  kind: 'free' | 'unchecked' = 'free',
 ): Promise<readonly ReturnEntry[]> {
   const now = Date.now()
-  const free = book.freeTokens().filter(({ group }) => group.expiry > now)
-  if (count !== undefined && free.length < count)
-    throw new MupibError('insufficient_tokens', `${count} tokens to give back, and ${free.length} are free`)
-  const entries: ReturnEntry[] = []
-  for (const part of partsOf(free.sort(byAge).slice(0, count))) {
-    const entry = signReturn(home, book.nextNumber(), part, now)
-    await book.note(entry, { type: 'return', to: entry.digest, tokens: entry.payment.tokens })
-    entries.push(entry)
-  }
+  const tokens = book.tokensIn(kind).filter(({ group }) => group.expiry > now)
+  if (count !== undefined && tokens.length < count)
+    throw new MupibError('insufficient_tokens', `${count} tokens to give back, and ${tokens.length} are ${kind}`)
+  const entries = partsOf(tokens.sort(byAge).slice(0, count)).map(part =>
+    signReturn(home, book.nextNumber(), part, now),
+  )
+  // all at once: between two writes, a payment could take tokens of a later part
+  await book.note(
+    entries,
+    entries.map(({ digest, payment }) => ({ type: 'return', to: digest, tokens: payment.tokens })),
+  )
   return entries
+}
+
+/** Forgets the unchecked tokens that the bank knows as used. Throws what asking it throws. */
+export async function dropUsed(home: WalletHome, parties: Counterparties, book: WalletBook): Promise<void> {
+  const used = await usedOf(home, parties, book.tokensIn('unchecked'))
+  await book.apply({ type: 'check', free: [], used: [...used].filter(token => book.isUnchanged(token)) })
 }
 
 function signReturn(home: WalletHome, number: number, of: readonly LooseToken[], time: number): ReturnEntry {
@@ -60,12 +69,12 @@ function signReturn(home: WalletHome, number: number, of: readonly LooseToken[],
 }
 
 /** Asks the bank which of these tokens are used. */
-async function usedOf(
+async function usedOf<T extends LooseToken>(
   home: WalletHome,
   parties: Counterparties,
-  tokens: readonly LooseToken[],
-): Promise<Set<LooseToken>> {
-  const states = await statesAtBank(parties, home, tokens)
+  tokens: readonly T[],
+): Promise<Set<T>> {
+  const states = await statesAt('bank', parties, home, tokens)
   return new Set(tokens.filter((_, at) => states[at] === 'consumed'))
 }
 
@@ -114,24 +123,45 @@ export async function finishReturn(
   entry: ReturnEntry,
 ): Promise<ReturnEntry> {
   const { digest, payment } = entry
-  let refunded = 0
+  let refunded: number
   try {
     refunded = await sendReturn(parties, entry)
   } catch (error) {
     // The bank refuses a whole return for one used token, which would leave the others returning for ever.
     const used = toMupibError(error).code === 'conflict' && (await usedOf(home, parties, payment.tokens))
     if (!used || used.size === 0) throw error
-    const rest = payment.tokens.filter(token => !used.has(token))
-    if (rest.length > 0) {
-      const smaller = signReturn(home, entry.number, rest, Date.now())
-      await book.note(smaller, [
-        { type: 'returned', to: digest, tokens: [...used], refunded: 0 },
-        { type: 'return', to: smaller.digest, tokens: rest, from: digest },
-      ])
-      return finishReturn(home, parties, book, smaller)
-    }
+    return returnRest(home, parties, book, entry, used)
   }
   const done = { ...entry, refunded }
   await book.note(done, { type: 'returned', to: digest, tokens: payment.tokens, refunded })
   return done
+}
+
+/** Replaces a return that the bank refused for its used tokens (U5). */
+async function returnRest(
+  home: WalletHome,
+  parties: Counterparties,
+  book: WalletBook,
+  entry: ReturnEntry,
+  used: ReadonlySet<LooseToken>,
+): Promise<ReturnEntry> {
+  const { digest, payment } = entry
+  const unused = payment.tokens.filter(token => !used.has(token))
+  // A store that missed one use may have missed payments too. A silent auditor holds nothing back.
+  const states = await statesAt('auditor', parties, home, unused).catch(() => unused.map(() => 'unknown'))
+  const rest = unused.filter((_, at) => states[at] === 'unknown')
+  const spent = unused.filter((_, at) => states[at] !== 'unknown')
+  if (spent.length > 0) await doubtTokens(book)
+  const events: WalletEvent[] = [
+    { type: 'returned', to: digest, tokens: [...used], refunded: 0 },
+    { type: 'doubt', tokens: spent, from: digest },
+  ]
+  if (rest.length === 0) {
+    const done = { ...entry, refunded: 0 }
+    await book.note(done, events)
+    return done
+  }
+  const smaller = signReturn(home, entry.number, rest, Date.now())
+  await book.note(smaller, [...events, { type: 'return', to: smaller.digest, tokens: rest, from: digest }])
+  return finishReturn(home, parties, book, smaller)
 }

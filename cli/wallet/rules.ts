@@ -9,10 +9,12 @@
 //    remains a claim against the vendor.
 //    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank.
 // U5 Tokens on their way back to the bank never become free again. The ledger's verdict ends them. If the bank refuses
-//    a return because some were used, the others go back in a new one.
+//    a return because some were used, the others go back in a new one. Only those that the auditor has in a payment
+//    become unchecked instead.
 // U6 A restored wallet, or one whose store is an old copy, pays with no token until auditor and bank have both said
 //    that they know of no use of it. Their answers count only once every payment signed before the restore has run
-//    out. The same holds for tokens that become free or arrive through something begun before it.
+//    out. The same holds for tokens that become free or arrive through something begun before it. Only the bank's
+//    word ends an unchecked token, and the user may return it whatever the auditor says.
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
@@ -50,7 +52,7 @@ export type WalletEvent =
       readonly type: 'return'
       readonly to: Digest
       readonly tokens: readonly LooseToken[]
-      /** The payment or earlier return that has the tokens; free tokens if omitted. */
+      /** The payment or earlier return that has the tokens; omitted if none has. */
       readonly from?: Digest
     }
   | {
@@ -59,7 +61,7 @@ export type WalletEvent =
       readonly tokens: readonly LooseToken[]
       readonly refunded: number
     }
-  | { readonly type: 'doubt'; readonly tokens: readonly LooseToken[] }
+  | { readonly type: 'doubt'; readonly tokens: readonly LooseToken[]; readonly from?: Digest }
   | { readonly type: 'check'; readonly free: readonly LooseToken[]; readonly used: readonly LooseToken[] }
 
 /** A token's next state; undefined if it is gone. */
@@ -87,6 +89,12 @@ const isPledgedTo =
   (state: TokenState): boolean =>
     state.kind === 'pledged' && state.to === payment
 
+/** Undefined stands for no payment and no return. */
+const belongsTo =
+  (owner: Digest | undefined) =>
+  (state: TokenState): boolean =>
+    ('to' in state ? state.to : undefined) === owner
+
 function changed(
   tokens: Tokens,
   which: readonly LooseToken[],
@@ -112,13 +120,10 @@ export function changesOf(tokens: Tokens, event: WalletEvent): TokenChange[] {
       })
     case 'pledge':
       return changed(tokens, event.tokens, ({ kind }) => kind === 'free', { kind: 'pledged', to: event.to })
-    case 'return': {
-      const isOwn = (state: TokenState): boolean =>
-        'to' in state ? state.to === event.from : state.kind === 'free' && event.from === undefined
-      return changed(tokens, event.tokens, isOwn, { kind: 'returning', to: event.to })
-    }
+    case 'return':
+      return changed(tokens, event.tokens, belongsTo(event.from), { kind: 'returning', to: event.to })
     case 'doubt':
-      return changed(tokens, event.tokens, ({ kind }) => kind === 'free', { kind: 'unchecked' })
+      return changed(tokens, event.tokens, belongsTo(event.from), { kind: 'unchecked' })
     case 'spend':
       return changed(tokens, event.tokens, isPledgedTo(event.to), undefined)
     case 'free':

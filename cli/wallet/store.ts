@@ -7,7 +7,7 @@ import { signatureBytes } from '../../proto/keys.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import { groupFromJson, groupToJson } from '../shared/payment.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
-import { type Entry, entryFromJson, entryToJson, isOpenEntry } from './entries.ts'
+import { type Entry, entryFromJson, entryToJson, isOpenEntry, type Withdrawal } from './entries.ts'
 import { noTotals, type OwnToken, type TokenChange, type TokenState, type Totals } from './rules.ts'
 
 /** When a wallet was restored, and how old the backup was. Times in milliseconds since 1970. */
@@ -73,12 +73,17 @@ export class WalletStore {
     ]
   }
 
-  /** Deletes an order that the bank refused. */
-  dropEntry(number: number): WriteOp[] {
+  /** Deletes an order that the bank refused, except for its name. */
+  dropOrder({ number, order }: Withdrawal): WriteOp[] {
     return [
+      { type: 'put', key: actorKey(actorPrefixes.refusedOrder, order), value: new Uint8Array(0) },
       { type: 'delete', key: actorKey(actorPrefixes.walletEntry, number) },
       { type: 'delete', key: actorKey(actorPrefixes.openWalletEntry, number) },
     ]
+  }
+
+  wasRefused(order: string): boolean {
+    return this.#database.get(actorKey(actorPrefixes.refusedOrder, order)) !== undefined
   }
 
   putTotals(totals: Totals): WriteOp {

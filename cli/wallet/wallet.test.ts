@@ -415,8 +415,8 @@ describe('a restored wallet', () => {
     expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 6 })
     world.address('auditor', base)
     expect((await restored.recover()).problem).toBeUndefined()
-    // 6 − 2 spent − 1 given back − 1 in the auditor's queue
-    expect(restored.balance()).toMatchObject({ tokens: 2, unchecked: 1, totals: { lost: 3 } })
+    // 6 − 2 spent − 1 given back − 1 in the auditor's queue; the bank has not paid for the spent ones
+    expect(restored.balance()).toMatchObject({ tokens: 2, unchecked: 3, totals: { lost: 1 } })
     expect((await restored.pay(newspaper())).entry.state).toBe('delivered')
   })
 

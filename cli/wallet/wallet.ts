@@ -20,7 +20,7 @@ import { Counterparties, type KnownVendor } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
 import { orderName } from './order-names.ts'
 import { checkRestored, findOrders, refuseOldCopy } from './restored.ts'
-import { beginReturns, endPayment, finishReturn } from './returns.ts'
+import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
 import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
 import { type Restoration, WalletStore } from './store.ts'
 import { checkWithdrawn } from './withdrawn.ts'
@@ -160,7 +160,7 @@ export class Wallet {
     return this.restoration !== undefined && time <= this.restoration.restoredAt ? 'unchecked' : 'free'
   }
 
-  /** Asks only once, because a store can be replaced by an old copy only while it is closed. */
+  /** Does not ask before every payment, because a store can be replaced by an old copy only while it is closed. */
   #checkStore(): Promise<void> {
     this.#isCurrent ??= refuseOldCopy(this.#parties, this.home, this.book).catch(error => {
       this.#isCurrent = undefined
@@ -314,6 +314,8 @@ export class Wallet {
       ? await findOrders(this.#parties, this.home, this.book).then(() => undefined, toMupibError)
       : undefined
     const outcomes = await Promise.all(this.book.openEntries.map(entry => this.#recoverEntry(entry)))
+    // the bank was not asked about tokens that have arrived or become free just now
+    if (outcomes.length > 0) this.#isCurrent = undefined
     // returns that came of them
     const began = this.book.openEntries.filter(({ number }) => !outcomes.some(({ entry }) => entry.number === number))
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
@@ -369,7 +371,19 @@ export class Wallet {
       // Only the wallet's own finding counts: an auditor must not hold back its users' money, by silence or by an error.
       if (this.restoration?.restoredAt !== before) throw error
     })
-    const entries = await beginReturns(this.home, this.book, count)
+    return this.#finishReturns(await beginReturns(this.home, this.book, count))
+  }
+
+  /**
+   * Returns all unchecked tokens without asking the auditor, who could otherwise hold them back until they expire (U6).
+   * One that does wait in its queue is then spent twice, and charged. Throws what asking the bank throws.
+   */
+  async returnUnchecked(): Promise<readonly Outcome<ReturnEntry>[]> {
+    await dropUsed(this.home, this.#parties, this.book)
+    return this.#finishReturns(await beginReturns(this.home, this.book, undefined, 'unchecked'))
+  }
+
+  #finishReturns(entries: readonly ReturnEntry[]): Promise<readonly Outcome<ReturnEntry>[]> {
     return Promise.all(
       entries.map(entry => this.#once(entry, () => finishReturn(this.home, this.#parties, this.book, entry))),
     )
@@ -385,9 +399,7 @@ export class Wallet {
 
   /** Returns what the wallet holds. Amounts in minor units. */
   balance(now = Date.now()): Record<string, unknown> {
-    const tokens = [...this.book.tokens.values()]
-    const free = tokens.filter(({ state }) => state.kind === 'free')
-    const inState = (kind: string): number => tokens.filter(({ state }) => state.kind === kind).length
+    const free = this.book.tokensIn('free')
     const spendable = free.filter(({ group }) => group.payBy > now)
     return {
       name: this.home.name,
@@ -400,9 +412,9 @@ export class Wallet {
       /** Too old for payments, but the bank takes them back until they expire. */
       payByPassed: free.filter(({ group }) => group.payBy <= now && group.expiry > now).length,
       expired: free.filter(({ group }) => group.expiry <= now).length,
-      pledged: inState('pledged'),
-      returning: inState('returning'),
-      unchecked: inState('unchecked'),
+      pledged: this.book.tokensIn('pledged').length,
+      returning: this.book.tokensIn('returning').length,
+      unchecked: this.book.tokensIn('unchecked').length,
       open: this.book.openEntries.length,
       totals: this.book.totals,
     }

@@ -43,7 +43,7 @@ await shopper.settle()
 const { book } = shopper.wallet
 const history = await shopper.wallet.history(1_000_000)
 const report: ShopperReport = {
-  free: book.freeTokens().map(serialOf),
+  free: book.tokensIn('free').map(serialOf),
   delivered: history.flatMap(entry => (entry.kind === 'payment' && entry.state === 'delivered' ? [entry.digest] : [])),
   totals: { ...book.totals },
 }

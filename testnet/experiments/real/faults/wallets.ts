@@ -22,7 +22,7 @@ export const oldWallet: Begin<'oldWallet'> = async ({ honestUsers, field, record
   const tryCopy = async ({ home, book, tokenValue }: Wallet): Promise<void> => {
     const copy = await Wallet.open({ home: { ...home, store: home.store + ending } })
     try {
-      const [next] = copy.book.freeTokens().sort(byAge)
+      const [next] = copy.book.tokensIn('free').sort(byAge)
       if (!next || book.tokens.has(tokenName(next))) return
       await copy.pay({ vendor: field.files.vendors[0]!.name, item: 'product', price: tokenValue, deadlineMs: 1_000 })
       recorder.see({ type: 'bug', node: home.name, text: 'an old copy of its wallet pays with a token that is gone' })
