@@ -26,6 +26,7 @@ import { Status } from './monitoring/status.ts'
 import type { Commit } from './replica/executor.ts'
 import type { InjectedMachineFor } from './replica/fault-injection.ts'
 import { Replica } from './replica/replica.ts'
+import { shutDown } from './shut-down.ts'
 import { createTransport, type Transport } from './transport.ts'
 
 /** A running validator. */
@@ -257,13 +258,12 @@ class Validator implements RunningValidator {
   }
 
   async #shutDown(): Promise<void> {
-    try {
-      await this.#http?.stop()
-      await this.#replica.stop()
-      await this.#transport.stop()
-    } finally {
-      await this.#home.database.close()
-    }
+    await shutDown(
+      () => this.#http?.stop(),
+      () => this.#replica.stop(),
+      () => this.#transport.stop(),
+      () => this.#home.database.close(),
+    )
     this.#log.info({ event: 'stopped', height: this.#tipHeader.height }, 'stopped')
     this.#end()
   }

@@ -1,7 +1,9 @@
 // The auditor: accepts payments, puts them into blocks of W tokens, acts on the verdicts, and moves the money. Every
 // decision is on disk before anybody hears of it, and after a crash the ledger is asked first.
+
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
+import { shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
@@ -192,11 +194,13 @@ export class Auditor {
     context.beginClosing()
     queues.close()
     authorizations.close()
-    await Promise.all([outbox.close(), follower.close(), book.close(), channels.book.stop()])
-    await members.close()
-    await client.close()
-    await channels.close()
-    await context.store.close()
+    await shutDown(
+      () => Promise.all([outbox.close(), follower.close(), book.close(), channels.book.stop()]),
+      () => members.close(),
+      () => client.close(),
+      () => channels.close(),
+      () => context.store.close(),
+    )
   }
 }
 

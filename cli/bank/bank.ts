@@ -1,10 +1,12 @@
 // The bank: holds accounts, issues tokens for their money and publishes them, takes unspent ones back, and pays
 // auditors for consumed ones and vendors on their behalf. Everything is on disk before it is submitted or answered,
 // and is found again after a crash.
+
 import { randomBytes } from 'node:crypto'
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
+import { shutDown } from '../../node/shut-down.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
@@ -446,9 +448,11 @@ export class Bank {
 
   async close(): Promise<void> {
     this.#expiry.stop()
-    await Promise.all([this.#channels.stop(), this.#follower.close()])
-    await this.book.close()
-    await this.client.close()
-    await this.#context.close()
+    await shutDown(
+      () => Promise.all([this.#channels.stop(), this.#follower.close()]),
+      () => this.book.close(),
+      () => this.client.close(),
+      () => this.#context.close(),
+    )
   }
 }
