@@ -223,13 +223,15 @@ const nothingDropped: Checker = run => {
 
 /**
  * I9 for each record: with everybody back, nobody waits for a verdict much longer than for the first one after the faults. Latencies of auditors
- * begin when they hand a block in, or start again with it.
+ * begin when they hand a block in, or start again with it. A record that the leader lacks takes four more messages: to a validator, its
+ * announcement, a request and the answer.
  */
-const decidedSoon: Checker = run => {
+function decidedSoon(run: Run, delayMs: number): Finding {
   const inquiry = new Inquiry('I9', 'after healing every record is decided as soon as the first one has to be')
   const healedAt = phaseAt(run, 'healed')
   const recovery = recoveryOf(run)
   if (healedAt === undefined || !recovery) return inquiry.finding()
+  const boundMs = recovery.boundMs + 4 * delayMs
   const decided = new Map<string, number>()
   for (const { at, records } of eventsOf(run, 'final'))
     for (const record of records) if (!decided.has(record)) decided.set(record, at)
@@ -239,7 +241,7 @@ const decidedSoon: Checker = run => {
     handedIn.set(record, (decided.get(record) ?? 0) - latencyMs)
   const faultsMs = healedAt - (phaseAt(run, 'faults') ?? 0)
   for (const { record, latencyMs } of eventsOf(run, 'verdict'))
-    if (latencyMs > faultsMs + recovery.boundMs)
+    if (latencyMs > faultsMs + boundMs)
       inquiry.broken(
         `the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms, the faults ${Math.round(faultsMs)} ms`,
       )
@@ -248,8 +250,7 @@ const decidedSoon: Checker = run => {
     if (at === undefined || at <= healedAt) continue
     inquiry.checked += 1
     const waited = Math.round(at - Math.max(since, healedAt))
-    if (waited > recovery.boundMs)
-      inquiry.broken(`record ${brief(record)} waited ${waited} ms, where ${recovery.boundMs} ms are allowed`)
+    if (waited > boundMs) inquiry.broken(`record ${brief(record)} waited ${waited} ms, where ${boundMs} ms are allowed`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'record'))
   return inquiry.finding()
@@ -363,7 +364,6 @@ const checkers = [
   duplicatesFounded,
   windowsKept,
   nothingDropped,
-  decidedSoon,
   restsInTheEnd,
   onlyOrphansWait,
   claimsChecked,
@@ -373,5 +373,9 @@ const checkers = [
   startsAgain,
 ]
 
-/** Holds a run against every rule. */
-export const checkWhole = (run: Run): Finding[] => [...check(run), ...checkers.map(checker => checker(run))]
+/** Holds a run against every rule. `delayMs` is the longest that a message takes on a healthy link. */
+export const checkWhole = (run: Run, delayMs = 0): Finding[] => [
+  ...check(run),
+  ...checkers.map(checker => checker(run)),
+  decidedSoon(run, delayMs),
+]
