@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest'
-import { loadSimulated } from './build.ts'
+import { buildSimulated, loadSimulated } from './build.ts'
 
 type Fixture = typeof import('./build.fixture.ts')
 
@@ -52,7 +52,7 @@ describe('the simulated build', () => {
     const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: '7' }]
     const { systemRandom } = await loadSimulated<typeof import('../../node/p2p/backoff.ts')>(file, planted)
     expect(systemRandom()).toBe(7)
-    await expect(loadSimulated(file, [{ file, find: 'not there', replace: '' }])).rejects.toThrow(
+    await expect(buildSimulated(file, [{ file, find: 'not there', replace: '' }])).rejects.toThrow(
       'stands there 0 times',
     )
   })
