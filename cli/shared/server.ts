@@ -1,7 +1,9 @@
 // The HTTP service of a party: JSON, signed requests and replies, errors with stable codes, run.json while it is
 // ready, a graceful stop. A route is only for the party's own operator unless its `access` says otherwise.
+
 import Fastify, { type FastifyInstance, type FastifyRequest } from 'fastify'
 import { boundConnections, httpServerOptions } from '../../node/monitoring/http-server.ts'
+import { shutDown } from '../../node/shut-down.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { Admission, readBody } from './admission.ts'
@@ -173,8 +175,10 @@ export async function runService(
   } finally {
     process.removeListener('SIGINT', stop)
     process.removeListener('SIGTERM', stop)
-    removeRunFile(home.runFile)
-    await service.server.close()
-    await service.close()
+    await shutDown(
+      () => removeRunFile(home.runFile),
+      () => service.server.close(),
+      () => service.close(),
+    )
   }
 }
