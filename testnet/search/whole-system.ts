@@ -23,7 +23,7 @@ export interface WholeResult {
 export interface WholeOptions {
   /** `noBug` to see which of them would have made a difference. */
   readonly bug?: PlantedBug | undefined
-  /** Gets what the engine tells of its progress. */
+  /** Gets the engine's progress and the logs of all processes. */
   readonly print?: ((line: string) => void) | undefined
 }
 
@@ -39,7 +39,7 @@ export async function runWholeSchedule(seed: number, { bug, print }: WholeOption
   const reached = plant(bug)
   const manifest = drawExperiment(seed)
   const { signal } = new AbortController()
-  const options = { seed, folder: '', progress: print ?? (() => {}), signal, eventsMax: eventsMaxOf(manifest) }
+  const options = { seed, folder: '', progress: () => {}, trace: print, signal, eventsMax: eventsMaxOf(manifest) }
   const run = await runSimulated(manifest, options).catch((error: Error) => error)
   if (!('history' in run)) {
     const violations = [{ invariant: 'I9', text: `the run breaks off: ${run.message}` }]

@@ -14,6 +14,8 @@ const othersMs = 240_000
 interface SimulatedOptions extends EngineOptions {
   /** After so many events the run is given up: somebody is busy without end. */
   readonly eventsMax?: number
+  /** Gets the engine's progress and the logs of all processes as they happen, each line with its virtual time. */
+  readonly trace?: ((line: string) => void) | undefined
 }
 
 /** Runs an experiment. The same manifest and seed give the same history and trace hash everywhere. Throws as the engine. */
@@ -24,17 +26,24 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
   const fail = (error: unknown): void => {
     failure = { error }
   }
+  const trace = (party: string, text: string): void =>
+    options.trace?.(`${scheduler.now.toFixed(1).padStart(9)} ms  ${party.padEnd(12)} ${text.trimEnd()}`)
+  const progress = (text: string): void => {
+    trace('engine', text)
+    options.progress(text)
+  }
   scheduler.after(0, undefined, () => {
+    processTable().onLog = trace
     const runner = processTable().start({
       party: 'runner',
       commandLine: ['node', 'experiment'],
       workingDir: '/',
-      write: (_stream, text) => options.progress(text),
+      write: (_stream, text) => progress(text),
     })
     worldFiles().makeFolder('/run')
     runner.life.onError = fail
     scheduler.after(0, runner.life, () => {
-      realEngine(manifest, { ...options, folder: '/run' }).then(run => {
+      realEngine(manifest, { ...options, progress, folder: '/run' }).then(run => {
         result = run
       }, fail)
     })

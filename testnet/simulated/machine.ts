@@ -78,6 +78,8 @@ class ProcessTable {
   readonly #running = new Map<number, SimulatedProcess>()
   readonly #byLife = new WeakMap<Life, SimulatedProcess>()
   #lastPid = 0
+  /** Hears what any process writes to a file as its output. */
+  onLog: ((party: string, text: string) => void) | undefined
 
   constructor(scheduler: Scheduler) {
     this.#scheduler = scheduler

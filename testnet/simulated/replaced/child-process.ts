@@ -43,8 +43,9 @@ class Child extends EventEmitter {
       workingDir: cwd,
       write: (stream, text) => {
         const file = files[stream === 'stdout' ? 0 : 1]
-        if (file) file.append(Buffer.from(text))
-        else this[stream].emit('data', text)
+        if (!file) return void this[stream].emit('data', text)
+        file.append(Buffer.from(text))
+        processTable().onLog?.(this.#process.options.party, text)
       },
     })
     if (clockFile) followClock(this.#process.life, clockFile)
