@@ -1,4 +1,4 @@
-// Records whose predecessor the ledger refuses: their numbers are used again while answers are still on their way.
+// Records whose predecessor is refused or unanswered, while their own answers are on their way.
 import { expect, it, onTestFinished } from 'vitest'
 import { connectLedger } from '../../node/client/client.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
@@ -53,7 +53,7 @@ async function openRecords() {
     records.append('publication', record)
     return { number: heading.number, digest: record.digest }
   }
-  return { net, records, voided, append }
+  return { net, client, store, records, voided, append }
 }
 
 it('a record is submitted whose number was another’s that is still unanswered', async () => {
@@ -101,4 +101,21 @@ it('what validators refuse for its dead certificate is void, and its number is g
   const anew = await append(soon)
   expect(anew.number).toBe(1)
   expect((await records.submit('publication', 1)).digest).toBe(anew.digest)
+})
+
+it('N2: a stop between two answers that arrive out of order leaves both records open', async () => {
+  const { net, client, store, records, append } = await openRecords()
+  const soon = Date.now() + 60_000
+  const [first, second] = [await append(soon), await append(soon)]
+  for (const validator of net.validators)
+    validator.script = frame => {
+      if (frame.type !== 'submit' || decodeRecord(frame.record).digest !== first.digest) return false
+      net.ledger.take(frame.record)
+      return true
+    }
+  const decided = Promise.allSettled([first, second].map(({ number }) => records.submit('publication', number)))
+  await client.submit(store.record('publication', second.number)!)
+  await client.close()
+  expect(await decided).toMatchObject([{ reason: { code: 'stopped' } }, { reason: { code: 'stopped' } }])
+  expect((await store.sequences(['publication'])).publication.open).toEqual([first, second])
 })

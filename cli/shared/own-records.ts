@@ -119,8 +119,8 @@ export class OwnRecords<K extends SequenceKind> {
   }
 
   /**
-   * Submits an open record once, and stores the answer. Answers arrive in any order and are handled in order of
-   * numbers.
+   * Submits an open record once, after those before it, and stores the answer. Answers arrive in any order and are
+   * stored in order of numbers, without a gap: a restart takes every record below the newest answer for decided.
    */
   submit(kind: K, number: number): Promise<KeptAnswer> {
     const { client, store, turns } = this.#parts
@@ -133,7 +133,7 @@ export class OwnRecords<K extends SequenceKind> {
     const record = store.record(kind, number)
     if (record?.digest !== digest) throw new MupibError('bug', `${kind} ${number} is open and not stored`)
     const previous = open[at - 1]
-    const before = previous && this.#deciding.get(previous.digest)?.catch(() => {})
+    const before = previous && this.#untilClosed(kind, previous)
     const decided = client.submit(record).then(
       async answer => {
         await before
@@ -152,21 +152,35 @@ export class OwnRecords<K extends SequenceKind> {
     return decided
   }
 
+  /** Resolves once an open record is decided or void. Throws why it stays open, such as `stopped`. */
+  #untilClosed(kind: K, { number, digest }: Head): Promise<unknown> {
+    const closed = this.submit(kind, number).catch((error: unknown) => {
+      if (this.#isOpen(kind, digest)) throw error
+    })
+    // its successor may fail first, and then never asks
+    closed.catch(() => {})
+    return closed
+  }
+
+  #isOpen(kind: K, digest: Digest): boolean {
+    return this.#sequences[kind].open.some(head => head.digest === digest)
+  }
+
   async #conclude(kind: K, number: number, answered: VerifiedAnswer): Promise<KeptAnswer> {
     const { digest, verdict, answer, time } = answered
     const { books, store } = this.#parts
     if (verdict.refusal !== undefined) return this.#refuse(kind, number, digest, { refusal: verdict.refusal, time })
     const kept: KeptAnswer = { digest, answer }
+    const { sequence } = decideInSequence(this.#sequences[kind], digest, false)
     await books.decided(kind, number, kept, [store.putAnswer(kind, number, kept)])
-    this.#sequences[kind] = decideInSequence(this.#sequences[kind], digest, false).sequence
+    this.#sequences[kind] = sequence
     return kept
   }
 
   /** Everything after a refused record is refused with it, so the first refusal voids the rest. */
   async #refuse(kind: K, number: number, digest: Digest, refused: Refused): Promise<never> {
-    const own = this.#sequences[kind]
-    if (own.open.some(head => head.digest === digest)) {
-      const { sequence, voided } = decideInSequence(own, digest, true)
+    if (this.#isOpen(kind, digest)) {
+      const { sequence, voided } = decideInSequence(this.#sequences[kind], digest, true)
       const numbers = voided.map(head => head.number)
       await this.#void(kind, numbers, refused)
       this.#sequences[kind] = sequence
