@@ -68,12 +68,32 @@ function keepChunksApart(response: real.ServerResponse): void {
   }
 }
 
+/**
+ * Has a server close its connections in the order in which they came. Node sorts idle ones by the address of their
+ * parser in memory, which no seed decides.
+ */
+function closeInOrder(server: real.Server): void {
+  const sockets = new Set<Duplex>()
+  server.on('connection', (socket: Duplex) => sockets.add(socket.once('close', () => sockets.delete(socket))))
+  for (const method of ['closeIdleConnections', 'closeAllConnections'] as const) {
+    const choose = server[method].bind(server)
+    server[method] = () => {
+      const chosen = new Set<Duplex>()
+      for (const socket of sockets) Object.assign(socket, { destroy: () => chosen.add(socket) })
+      choose()
+      for (const socket of sockets) Reflect.deleteProperty(socket, 'destroy')
+      for (const socket of sockets) if (chosen.has(socket)) socket.destroy()
+    }
+  }
+}
+
 /** Node's server, which gets its connections from the simulated TCP. */
 export function createServer(options: real.ServerOptions, listener?: real.RequestListener): real.Server {
   if (!currentScheduler()) return real.createServer(options, listener)
   // Node looks for slow senders in real time: then how fast a run is would decide who is cut off
   const server = real.createServer({ ...options, connectionsCheckingInterval: 2 ** 31 - 1 }, listener)
   server.prependListener('request', (_, response) => keepChunksApart(response))
+  closeInOrder(server)
   const accepting = net.createServer({ allowHalfOpen: true }, socket => server.emit('connection', tracked(socket)))
   const close = server.close.bind(server)
   accepting.on('error', error => server.emit('error', error))
