@@ -2,7 +2,7 @@
 
 import { atMost } from '../../cli/shared/timers.ts'
 import type { Entry, PaymentEntry } from '../../cli/wallet/entries.ts'
-import { Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
+import { type Outcome, Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
 import {
@@ -24,6 +24,8 @@ const isOpen = ({ state }: PaymentEntry): boolean => state === 'open' || state =
 export class WalletShopper extends Shopper {
   readonly wallet: Wallet
   #recovery: Promise<unknown> | undefined
+  /** How far the last recovery came with each open entry. */
+  #recovered: readonly Outcome[] = []
 
   private constructor(wallet: Wallet, options: ShopperOptions) {
     super(wallet.home, options)
@@ -119,11 +121,22 @@ export class WalletShopper extends Shopper {
   #recover(): Promise<unknown> {
     this.#recovery ??= this.wallet
       .recover()
+      .then(({ outcomes }) => {
+        this.#recovered = outcomes
+      })
       .catch(unlessBug)
       .finally(() => {
         this.#recovery = undefined
       })
     return this.#recovery
+  }
+
+  /** Describes what is open in its wallet, and why. */
+  unfinished(): string[] {
+    return this.wallet.book.openEntries.map(({ kind, number }) => {
+      const problem = this.#recovered.find(({ entry }) => entry.number === number)?.problem
+      return `${kind} ${number} of ${this.name}${problem ? ` (${problem.code}: ${problem.message})` : ''}`
+    })
   }
 
   held({ isConsumed, isExpired }: TokensGone): { free: number; pledged: number } {

@@ -41,7 +41,7 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
     progress(what)
     recorder.see({ type: 'unfinished', what })
   }
-  if (!isIdle) leave('some payments stay open')
+  if (!isIdle) leave(['some payments stay open', ...purchases.honest.flatMap(user => user.unfinished())].join('; '))
   if (channels) {
     progress('channels come to their ends')
     if (!(await channels.drain())) leave('some channels stay open')
