@@ -73,15 +73,10 @@ export class Returns {
 
   /** Has the ledger decide a return, unless it already has. */
   async #decide(payment: SignedReturn, payload: Digest): Promise<KeptAnswer & { readonly number: number }> {
-    const { home, tokens, records, sequences, shares } = this.#context
-    const known = tokens.returnOf(payload)
-    if (known === undefined) {
-      checkUnspent(home.network, payment.tokens, number => this.#publishedIn(number))
-      shares.take(toHex(payment.holder), payment.tokens.length * tokenBytes)
-    }
+    const { tokens, records, sequences } = this.#context
     // one record at a time, because the next one names its digest, and a refused one's number is used again
     const { number, decided } = await sequences.run(async () => {
-      const number = known ?? (await this.#make(payment, payload))
+      const number = tokens.returnOf(payload) ?? (await this.#make(payment, payload))
       const kept = records.answer('return', number)
       return { number, decided: kept ? Promise.resolve(kept) : this.#records.submit('return', number) }
     })
@@ -99,7 +94,9 @@ export class Returns {
   }
 
   async #make(payment: SignedReturn, payload: Digest): Promise<number> {
-    const { home, tokens, records } = this.#context
+    const { home, tokens, records, shares } = this.#context
+    checkUnspent(home.network, payment.tokens, number => this.#publishedIn(number))
+    shares.take(toHex(payment.holder), payment.tokens.length * tokenBytes)
     const { number, previous } = this.#records.next('return')
     const { groups, transactions } = layOutTokens([payment])
     const heading = { network: home.network, signer: home.fingerprint, number, previous }
