@@ -132,6 +132,7 @@ describe('a host', () => {
   })
 
   it('that was stopped keeps no process alive', async () => {
-    expect(await runScript(new URL('./stop.fixture.ts', import.meta.url))).toEqual({ code: 0, output: 'stopped\n' })
+    const ended = await runScript(new URL('./stop.fixture.ts', import.meta.url))
+    expect(ended).toEqual({ code: 0, output: 'stopped with 0 timers\n' })
   }, 30_000)
 })

@@ -263,6 +263,10 @@ function toMultiaddr(address: string): Multiaddr {
   }
 }
 
+interface WithAddressManager {
+  readonly components: { readonly addressManager: { readonly _updatePeerStoreAddresses: { stop(): void } } }
+}
+
 /** Creates a host, which neither listens nor dials until `start`. Throws `bad_config` for an invalid address. */
 export async function createHost(options: HostOptions): Promise<Host> {
   const log = options.log ?? (() => {})
@@ -352,6 +356,9 @@ export async function createHost(options: HostOptions): Promise<Host> {
     },
     async stop() {
       await node.stop()
+      // libp2p notes a closed listener a second later, and the process would wait for that
+      const { components } = node as unknown as WithAddressManager
+      components.addressManager._updatePeerStoreAddresses.stop()
     },
   }
   return host

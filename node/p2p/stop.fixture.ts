@@ -1,5 +1,6 @@
 // Two whole nodes connect, talk and stop; the process then has to end by itself. Run by host.test.ts.
 
+import { setTimeout as pause } from 'node:timers/promises'
 import { createGossip } from './gossip.ts'
 import { createHost } from './host.ts'
 import { createLinks } from './links.ts'
@@ -34,6 +35,9 @@ const redialer = createRedialer({ host: a.host, peers, isMutual: false, random: 
 await isUp
 redialer.stop()
 for (const part of [...a.parts, ...b.parts]) await part.stop()
-process.stdout.write('stopped\n')
+// libp2p's queues report that they are idle after a millisecond
+await pause(20)
+const timers = process.getActiveResourcesInfo().filter(kind => kind === 'Timeout')
+process.stdout.write(`stopped with ${timers.length} timers\n`)
 // a handle that is left keeps the process; this timer does not, and tells on it
 setTimeout(() => process.exit(3), 3_000).unref()
