@@ -2,6 +2,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { readGenesis, readValidatorConfig } from '../../node/config.ts'
 import type { InjectedMachineFor } from '../../node/replica/fault-injection.ts'
+import { shutDown } from '../../node/shut-down.ts'
 import type { RunningValidator } from '../../node/validator.ts'
 import { removeRunFile, writeRunFile } from '../shared/run-file.ts'
 
@@ -55,17 +56,16 @@ async function runUntil(
   runFile: string,
   progress: (line: string) => void,
 ): Promise<void> {
-  try {
+  const run = async (): Promise<void> => {
     const { peerId, multiaddrs, http, name } = validator
     writeRunFile(runFile, { pid: process.pid, startedAt: new Date().toISOString(), peerId, multiaddrs, http })
     progress(`validator ${name} answers at ${http}; Ctrl-C stops it`)
     await Promise.race([stopped, validator.ended])
-  } catch (error) {
-    removeRunFile(runFile)
-    // report what ended the node, not an error while stopping it
-    await validator.stop().catch(() => {})
-    throw error
   }
-  removeRunFile(runFile)
-  await validator.stop()
+  // what ended the node comes first, so it is reported rather than an error while stopping it
+  await shutDown(
+    run,
+    () => removeRunFile(runFile),
+    () => validator.stop(),
+  )
 }
