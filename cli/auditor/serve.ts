@@ -1,4 +1,5 @@
 // `auditor serve`: runs the auditor as a separate process.
+import { shutDown } from '../../node/shut-down.ts'
 import { peerIdOf } from '../../proto/peer-id.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import type { Output } from '../shared/output.ts'
@@ -13,44 +14,26 @@ export async function serveAuditor(output: Output, recover: boolean): Promise<vo
 }
 
 async function serve(home: AuditorHome, output: Output, recover: boolean): Promise<void> {
-  // imported late, so that an error in the arguments does not wait for libp2p to load
-  const [
-    { createLog },
-    { checkPort, runService },
-    { addMetrics },
-    { addCopyRoute },
-    { Auditor },
-    { createAuditorServer },
-    { auditorOperations },
-  ] = await Promise.all([
-    import('../../node/monitoring/events.ts'),
-    import('../shared/server.ts'),
-    import('../shared/service-metrics.ts'),
-    import('../shared/store-copies.ts'),
+  const [{ serveParty }, { Auditor }, { createAuditorServer }, { auditorOperations }] = await Promise.all([
+    import('../shared/serve.ts'),
     import('./auditor.ts'),
     import('./service.ts'),
     import('./operations.ts'),
   ])
-  await checkPort(home.http)
-  output.progress('asking the ledger where it stands')
-  const identity = identityOf(home)
-  const log = createLog('info', home.name)
-  const auditor = await Auditor.open({
-    home,
-    recover,
-    log: ({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind),
-  })
-  const { checks } = auditor
-  const server = createAuditorServer(auditor, await auditorOperations(auditor), { identity, checks })
-  addMetrics(server, home)
-  addCopyRoute(server, home)
-  const close = async (): Promise<void> => {
-    await auditor.flushSoon()
-    await auditor.close()
-  }
-  const service = { server, peerId: peerIdOf(home.key.publicKey), failed: auditor.failed, close }
-  await runService(service, home, http => {
-    log.info({ event: 'ready', http }, 'ready')
-    output.progress(`the auditor answers at ${http}; Ctrl-C stops it`)
+  await serveParty(home, output, async log => {
+    output.progress('asking the ledger where it stands')
+    const auditor = await Auditor.open({ home, recover, log })
+    const options = { identity: identityOf(home), checks: auditor.checks }
+    return {
+      title: 'the auditor',
+      server: createAuditorServer(auditor, await auditorOperations(auditor), options),
+      peerId: peerIdOf(home.key.publicKey),
+      failed: auditor.failed,
+      close: () =>
+        shutDown(
+          () => auditor.flushSoon(),
+          () => auditor.close(),
+        ),
+    }
   })
 }

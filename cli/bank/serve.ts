@@ -14,41 +14,22 @@ export async function serveBank(output: Output, recover: boolean): Promise<void>
 }
 
 async function serve(home: BankHome, output: Output, recover: boolean): Promise<void> {
-  // imported late, so that an error in the arguments does not wait for libp2p to load
-  const [
-    { createLog },
-    { checkPort, runService },
-    { addMetrics },
-    { addCopyRoute },
-    { Bank },
-    { createBankServer },
-    { bankOperations },
-  ] = await Promise.all([
-    import('../../node/monitoring/events.ts'),
-    import('../shared/server.ts'),
-    import('../shared/service-metrics.ts'),
-    import('../shared/store-copies.ts'),
+  const [{ serveParty }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
+    import('../shared/serve.ts'),
     import('./bank.ts'),
     import('./service.ts'),
     import('./operations.ts'),
   ])
-  await checkPort(home.http)
-  output.progress('asking the ledger where it stands')
-  const identity = identityOf(home)
-  const log = createLog('info', home.name)
-  const checks = new CertificateChecks(home.roots, home.members)
-  const bank = await Bank.open({
-    home,
-    policy: issuePolicyOf(home, checks),
-    recover,
-    log: ({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind),
-  })
-  const server = createBankServer(bank, bankOperations(bank, checks), { identity, checks })
-  addMetrics(server, home)
-  addCopyRoute(server, home)
-  const service = { server, peerId: peerIdOf(home.key.publicKey), failed: bank.failed, close: () => bank.close() }
-  await runService(service, home, http => {
-    log.info({ event: 'ready', http }, 'ready')
-    output.progress(`the bank answers at ${http}; Ctrl-C stops it`)
+  await serveParty(home, output, async log => {
+    output.progress('asking the ledger where it stands')
+    const checks = new CertificateChecks(home.roots, home.members)
+    const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks), recover, log })
+    return {
+      title: 'the bank',
+      server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),
+      peerId: peerIdOf(home.key.publicKey),
+      failed: bank.failed,
+      close: () => bank.close(),
+    }
   })
 }

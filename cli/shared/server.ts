@@ -117,14 +117,6 @@ export function callerOf(request: FastifyRequest): Certificate {
   return request.caller
 }
 
-/** Checks that a port is free before anything is opened. Throws like `listen`. */
-export async function checkPort(http: { host: string; port: number }): Promise<void> {
-  if (http.port === 0) return
-  const probe = Fastify()
-  await listen(probe, http)
-  await probe.close()
-}
-
 /** Listens and returns the address. Throws `port_taken`, `permission`, `bad_config`. */
 export async function listen(server: FastifyInstance, http: { host: string; port: number }): Promise<string> {
   try {

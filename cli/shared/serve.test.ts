@@ -1,0 +1,15 @@
+import Fastify from 'fastify'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { MupibError } from '../../proto/errors.ts'
+import { logBugs } from './serve.ts'
+
+it('logs requests that fail by a bug, and no refusals', async () => {
+  const server = Fastify()
+  onTestFinished(() => server.close())
+  server.get('/broken/:id', () => Promise.reject(new TypeError('undefined is not a function')))
+  server.get('/refused', () => Promise.reject(new MupibError('no_account', 'there is none')))
+  const error = vi.fn()
+  logBugs(server, { error })
+  for (const url of ['/broken/7', '/refused']) await server.inject(url)
+  expect(error.mock.calls).toMatchObject([[{ event: 'bug', route: '/broken/:id' }, expect.any(String)]])
+})

@@ -1,0 +1,52 @@
+// Runs a bank, an auditor or a till as a process, from its first check to its graceful stop. Import it late: an error
+// in the arguments should not wait for Fastify and libp2p to load.
+import Fastify, { type FastifyInstance } from 'fastify'
+import { createLog, type Log } from '../../node/monitoring/events.ts'
+import type { ServiceHome } from './actor-home.ts'
+import type { Output } from './output.ts'
+import { listen, requestError, runService, type Service } from './server.ts'
+import { addMetrics } from './service-metrics.ts'
+import { addCopyRoute } from './store-copies.ts'
+
+/** Writes an event to a party's log. */
+export type PartyLog = (event: { readonly kind: string }) => void
+
+/** A party that is open, with its routes. */
+export interface OpenParty extends Service {
+  /** Its name in a sentence: "the bank". */
+  readonly title: string
+}
+
+/** Opens a party and runs it as `runService` does, with its log, metrics and copies of its store. */
+export async function serveParty(
+  home: ServiceHome,
+  output: Pick<Output, 'progress'>,
+  open: (log: PartyLog) => Promise<OpenParty>,
+): Promise<void> {
+  await checkPort(home.http)
+  const log = createLog('info', home.name)
+  const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind))
+  logBugs(party.server, log)
+  addMetrics(party.server, home)
+  addCopyRoute(party.server, home)
+  await runService(party, home, http => {
+    log.info({ event: 'ready', http }, 'ready')
+    output.progress(`${party.title} answers at ${http}; Ctrl-C stops it`)
+  })
+}
+
+/** Finds a port that is taken before anything is opened. */
+async function checkPort(http: ServiceHome['http']): Promise<void> {
+  if (http.port === 0) return
+  const probe = Fastify()
+  await listen(probe, http)
+  await probe.close()
+}
+
+/** Logs requests that fail by the service's own fault. Only the caller would hear of them otherwise. */
+export function logBugs(server: FastifyInstance, log: Pick<Log, 'error'>): void {
+  server.addHook('onError', async ({ method, routeOptions }, _reply, error) => {
+    if (requestError(error).failure.code === 'bug')
+      log.error({ event: 'bug', method, route: routeOptions.url, err: error }, 'a request failed unexpectedly')
+  })
+}
