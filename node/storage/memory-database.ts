@@ -12,8 +12,8 @@ export interface MemoryDatabase extends Database {
    * then continues as after a restart.
    */
   crash(kept?: number): void
-  /** Returns a copy of what a power loss would leave, as a separate database, such as an old backup. */
-  snapshot(): MemoryDatabase
+  /** Returns a copy as a separate database, such as an old backup: by default of what a power loss would leave. */
+  snapshot(of?: 'synced' | 'written'): MemoryDatabase
   /** Returns all keys, in order. */
   keys(): Uint8Array[]
   /** Changes a value as stored, checksum included; undefined removes it. */
@@ -34,6 +34,7 @@ class MemoryStore implements MemoryDatabase {
   readonly #rows: Rows
   /** What would undo each write since the last sync. */
   #unsynced: Change[][] = []
+  /** All keys in order, from the first iteration on. */
   #sorted: string[] | undefined
   #bytes = 0
   #closed = false
@@ -91,9 +92,9 @@ class MemoryStore implements MemoryDatabase {
     this.#closed = false
   }
 
-  snapshot(): MemoryDatabase {
+  snapshot(of: 'synced' | 'written' = 'synced'): MemoryDatabase {
     const rows: Rows = new Map(this.#rows)
-    for (const undos of this.#unsynced.toReversed()) {
+    for (const undos of of === 'synced' ? this.#unsynced.toReversed() : []) {
       for (const [key, before] of undos.toReversed()) {
         if (before === undefined) rows.delete(key)
         else rows.set(key, before)
@@ -126,7 +127,8 @@ class MemoryStore implements MemoryDatabase {
       this.#rows.set(key, stored)
       this.#bytes += key.length + stored.length
     }
-    if ((before === undefined) !== (stored === undefined)) this.#sorted = undefined
+    if (before && !stored) this.#sorted?.splice(lowerBound(this.#sorted, key), 1)
+    if (stored && !before) this.#sorted?.splice(lowerBound(this.#sorted, key), 0, key)
     return before
   }
 

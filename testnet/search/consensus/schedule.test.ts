@@ -113,7 +113,7 @@ test('a seed gives one trace, on every machine, whether it is printed or not', a
     [
       "e70d916e",
       "f69f54ae",
-      "e34e7ce1",
+      "d076ff64",
       "7883b6d7",
       "76cd5ba9",
     ]

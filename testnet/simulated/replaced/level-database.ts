@@ -68,8 +68,9 @@ export class StoredDatabase implements Attachment {
     return Buffer.from(key).toString('hex')
   }
 
+  /** A copy of files has all that was written, synced or not. */
   copy(): StoredDatabase {
-    return new StoredDatabase(this.genesisHash, this.rows.snapshot())
+    return new StoredDatabase(this.genesisHash, this.rows.snapshot('written'))
   }
 }
 
