@@ -125,6 +125,11 @@ export type Seen =
     }
   /** How long a view may take at a node from now on, in milliseconds; before the first of these it is what genesis says. */
   | { readonly type: 'timeout'; readonly node: string; readonly timeoutMs: number }
+  /**
+   * A stopped validator got an empty store or an old copy. Its votes up to `keptView` may be in the new store, and those up to `lastView` in the
+   * one that it lost.
+   */
+  | { readonly type: 'replaced'; readonly node: string; readonly keptView: number; readonly lastView: number }
   /** Somebody holds evidence that this validator signed two things of which it may sign one. */
   | { readonly type: 'accused'; readonly node: string; readonly by: string }
   | {
@@ -309,6 +314,8 @@ export interface Run {
   /** View timeout of genesis and the longest pause between two dials, in milliseconds. */
   readonly timeoutMs: number
   readonly redialCapMs: number
+  /** The longest that a message takes on a healthy link between validators, in milliseconds. */
+  readonly linkMs: number
   readonly history: readonly HistoryEvent[]
 }
 

@@ -43,6 +43,9 @@ export interface TokensGone {
   readonly isExpired: (serial: string) => boolean
 }
 
+/** Why the outcome of a payment is unknown although its auditor has approved it. */
+export const noReceipt = 'no_receipt'
+
 /** Pause between two queries about an open payment, in milliseconds. */
 export const againMs = 500
 /** How long after a payment's deadline to wait for a final answer, in milliseconds. */

@@ -8,6 +8,7 @@ import { sellAgain } from './market.ts'
 import {
   againMs,
   lastWordMs,
+  noReceipt,
   type Payment,
   refusalIn,
   Shopper,
@@ -20,6 +21,9 @@ import type { Purchase } from './trace/trace.ts'
 
 /** `claim`: the auditor has approved the payment, but the vendor has not sent its receipt. */
 const isOpen = ({ state }: PaymentEntry): boolean => state === 'open' || state === 'claim'
+
+/** A bank takes one return of a user at a time, so on slow links more would outlast a run. */
+const openReturnsMax = 4
 
 export class WalletShopper extends Shopper {
   readonly wallet: Wallet
@@ -67,7 +71,7 @@ export class WalletShopper extends Shopper {
     return {
       payment: digest,
       result: state === 'delivered' ? state : isDeclined ? 'declined' : 'unknown',
-      reason: refusal ?? (isDeclined ? authorization?.statement.reason : undefined),
+      reason: refusal ?? (isDeclined ? authorization?.statement.reason : state === 'claim' ? noReceipt : undefined),
       waited: (authorization?.statement.block ?? 0) !== 0,
       latencyMs,
     }
@@ -99,6 +103,7 @@ export class WalletShopper extends Shopper {
   }
 
   async giveBack(): Promise<void> {
+    if (this.wallet.book.openEntries.filter(({ kind }) => kind === 'return').length >= openReturnsMax) return
     try {
       const [begun] = await this.wallet.returnTokens(1)
       await this.settle(({ number }) => number === begun!.entry.number)

@@ -22,6 +22,7 @@ function broken(...seen: readonly Seen[]): string[] {
   const history = seen.map((event, place): HistoryEvent => ({ at: place, ...event }))
   const run: Run = {
     ...{ engine: 'simulated', validators: ['v1'], adversaries: [], lost: [], timeoutMs: 1_000, redialCapMs: 1_000 },
+    linkMs: 0,
     history,
   }
   const others = ['holds', 'idle']

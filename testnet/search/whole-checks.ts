@@ -2,9 +2,10 @@
 
 import { recoveryOf } from '../experiments/checkers/healing.ts'
 import { check } from '../experiments/checkers/index.ts'
-import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt } from '../experiments/checkers/inquiry.ts'
+import { brief, counted, eventsOf, firstFinals, honestOf, Inquiry, phaseAt } from '../experiments/checkers/inquiry.ts'
 import type { Checker, Finding, Run } from '../experiments/history.ts'
 import { floodClient } from '../load/flood-records.ts'
+import { noReceipt } from '../load/shopper.ts'
 import { thiefClient } from '../load/thief.ts'
 
 /** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
@@ -120,6 +121,10 @@ const honestNeverBlamed: Checker = run => {
 
 const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'wipe']
 
+/** Returns whose store was damaged or replaced. */
+const harmedIn = (run: Run): ReadonlySet<string> =>
+  new Set([...eventsOf(run, 'fault')].flatMap(({ action, nodes }) => (harmsStores.includes(action) ? nodes : [])))
+
 /** I9: with everybody back, nothing stays open. Whose certificate was revoked may leave something. */
 const allFinished: Checker = run => {
   const inquiry = new Inquiry('I9', 'what was begun comes to its end')
@@ -130,19 +135,22 @@ const allFinished: Checker = run => {
   inquiry.checked = 1
   for (const { what } of eventsOf(run, 'unfinished')) inquiry.broken(what)
   const honest = new Set([...eventsOf(run, 'user')].flatMap(({ user, isHonest }) => (isHonest ? [user] : [])))
+  const harmed = harmedIn(run)
   // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later
-  const isLost = [...eventsOf(run, 'fault')].some(
-    ({ action, nodes }) => harmsStores.includes(action) && nodes.some(name => name.startsWith('auditor')),
-  )
+  const isLost = [...harmed].some(name => name.startsWith('auditor'))
   let isAllTold = true
-  for (const { user, payment, outcome } of eventsOf(run, 'payment')) {
+  let pledged = 0
+  for (const { user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
+    if (isLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
     if (outcome !== 'unknown') continue
+    // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
+    if (reason === noReceipt && harmed.has(vendor)) continue
     isAllTold = false
     if (honest.has(user) && !isLost)
       inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)
   }
   for (const { money } of eventsOf(run, 'money'))
-    if (isAllTold && money.queued > 0)
+    if (isAllTold && money.queued > pledged)
       inquiry.broken(`${money.queued} tokens were spent or given back, and never came to the ledger`)
   return inquiry.finding()
 }
@@ -226,12 +234,12 @@ const nothingDropped: Checker = run => {
  * begin when they hand a block in, or start again with it. A record that the leader lacks takes four more messages: to a validator, its
  * announcement, a request and the answer.
  */
-function decidedSoon(run: Run, delayMs: number): Finding {
+const decidedSoon: Checker = run => {
   const inquiry = new Inquiry('I9', 'after healing every record is decided as soon as the first one has to be')
   const healedAt = phaseAt(run, 'healed')
   const recovery = recoveryOf(run)
   if (healedAt === undefined || !recovery) return inquiry.finding()
-  const boundMs = recovery.boundMs + 4 * delayMs
+  const boundMs = recovery.boundMs + 4 * run.linkMs
   const decided = new Map<string, number>()
   for (const { at, records } of eventsOf(run, 'final'))
     for (const record of records) if (!decided.has(record)) decided.set(record, at)
@@ -295,15 +303,19 @@ const onlyOrphansWait: Checker = run => {
   return inquiry.finding()
 }
 
-/** I9: schedules with expensive records have no other faults. */
+/** I9: schedules with expensive records have no other faults. A record then waits for the view that runs and for its own. */
 const forgeriesDelayNobody: Checker = run => {
   const inquiry = new Inquiry('I9', "one client's expensive records do not cost others a view timeout")
   const isFlooded = [...eventsOf(run, 'fault')].some(({ text }) => text.includes('forgeries'))
   if (!isFlooded || run.adversaries.length > 0) return inquiry.finding()
   for (const { record, latencyMs } of eventsOf(run, 'verdict')) {
     inquiry.checked += 1
-    if (latencyMs > run.timeoutMs) inquiry.broken(`the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms`)
+    if (latencyMs > 2 * run.timeoutMs)
+      inquiry.broken(`the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms`)
   }
+  const finals = firstFinals(run).filter(({ at }) => at > (phaseAt(run, 'faults') ?? 0))
+  for (const [at, { view }] of finals.slice(1).entries())
+    if (view > finals[at]!.view + 1) inquiry.broken(`view ${view - 1} timed out`)
   return inquiry.finding()
 }
 
@@ -340,9 +352,7 @@ const storeCodes: readonly (string | undefined)[] = ['store_behind', 'store_corr
 /** I4: whoever ends or crashes with a store in good order starts again. */
 const startsAgain: Checker = run => {
   const inquiry = new Inquiry('I4', 'a process starts again after whatever ended it')
-  const harmed = new Set(
-    [...eventsOf(run, 'fault')].flatMap(({ action, nodes }) => (harmsStores.includes(action) ? nodes : [])),
-  )
+  const harmed = harmedIn(run)
   for (const { node, state, code } of eventsOf(run, 'life')) {
     if (state === 'starts') inquiry.checked += 1
     if (state === 'suspended' && !harmed.has(node) && !run.adversaries.includes(node))
@@ -371,11 +381,8 @@ const checkers = [
   keptInTime,
   allFinished,
   startsAgain,
+  decidedSoon,
 ]
 
-/** Holds a run against every rule. `delayMs` is the longest that a message takes on a healthy link. */
-export const checkWhole = (run: Run, delayMs = 0): Finding[] => [
-  ...check(run),
-  ...checkers.map(checker => checker(run)),
-  decidedSoon(run, delayMs),
-]
+/** Holds a run against every rule. */
+export const checkWhole = (run: Run): Finding[] => [...check(run), ...checkers.map(checker => checker(run))]

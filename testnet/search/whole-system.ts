@@ -45,9 +45,7 @@ export async function runWholeSchedule(seed: number, { bug, print }: WholeOption
     const violations = [{ invariant: 'I9', text: `the run breaks off: ${run.message}` }]
     return { seed, outcome: 'fail', violations, traceHash: '0', manifest, history: [], reached }
   }
-  const broken = checkWhole(run, manifest.network.delay + manifest.network.jitter).filter(
-    ({ verdict }) => verdict === 'broken',
-  )
+  const broken = checkWhole(run).filter(({ verdict }) => verdict === 'broken')
   const bugs = run.history.flatMap(event => (event.type === 'bug' ? [`${event.node}: ${event.text}`] : []))
   const violations = [
     ...broken.map(({ invariant, evidence }) => ({ invariant: invariant as string, text: evidence[0] ?? '' })),

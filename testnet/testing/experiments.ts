@@ -327,6 +327,7 @@ export function plausibleRun(seed = 7): EngineRun {
     lost: [],
     timeoutMs,
     redialCapMs: 500,
+    linkMs: 0,
     history,
     seed,
     traceHash: digestOf('trace', seed),

@@ -85,7 +85,7 @@ const repeat = (result: Of<'return'>['result'], height = spent.height) => {
   return (history: readonly HistoryEvent[]): HistoryEvent[] => add(18_500, told)(add(18_400, invoke)(history))
 }
 const damaged = (found: Of<'damage'>['found']): Seen => ({ type: 'damage', node: 'v1', file: 'x', found, text: 'y' })
-const wipe: Seen = { type: 'fault', fault: 9, action: 'wipe', edge: 'begins', nodes: ['v1'], text: '' }
+const wipe = { type: 'replaced', node: 'v1', keptView: 0, lastView: 998 } as const
 const sample = (more: Partial<Of<'sample'>>): Seen => ({
   type: 'sample',
   node: 'v1',
@@ -340,6 +340,14 @@ const harmless: readonly (readonly [string, Spoil])[] = [
         add(19_800, { type: 'life', node: 'v1', state: 'suspended', code: undefined }),
         add(19_900, vote('v1', 999, 'notarize')),
       ].reduce((soFar, next) => next(soFar), [...history]),
+  ],
+  [
+    'a vote of the lost store that is seen late',
+    history => add(19_500, vote('v1', 998, 'notarize'))(add(19_400, wipe)(history)),
+  ],
+  [
+    'an old store that lacks no vote',
+    history => add(19_500, vote('v1', 999, 'notarize'))(add(19_400, { ...wipe, keptView: 998 })(history)),
   ],
   [
     'a vote sent again as it was stored',

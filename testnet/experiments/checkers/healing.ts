@@ -1,5 +1,6 @@
 // I9: after healing, with a quorum up, the next verdict comes within (dead leaders in a row + 2) view timeouts, as long as they were then, and the
 // longest pause between two dials, and every sound node has caught up at the end.
+import { faultsTolerated } from '../../../proto/chain.ts'
 import type { Checker, Run } from '../history.ts'
 import type { ActionName } from '../manifest.ts'
 import { counted, endOf, eventsOf, firstFinals, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'
@@ -40,9 +41,15 @@ function timeoutAt(run: Run, at: number): number {
   return Math.max(run.timeoutMs, ...timeouts.values())
 }
 
-/** The time in which the next verdict has to come where so many leaders in a row are dead, in milliseconds. */
-export const verdictBoundMs = (run: Run, at: number, deadInRow: number): number =>
-  (deadInRow + 2) * timeoutAt(run, at) + run.redialCapMs
+/**
+ * The time in which the next verdict has to come where so many leaders in a row are dead, in milliseconds. Views may fail while the timeout is
+ * shorter than four messages, until it grows after f + 2 of them (rule 10a).
+ */
+export function verdictBoundMs(run: Run, at: number, deadInRow: number): number {
+  const timeoutMs = timeoutAt(run, at)
+  const tooShort = timeoutMs < 4 * run.linkMs ? faultsTolerated(run.validators.length) + 2 : 0
+  return (deadInRow + 2 + tooShort) * timeoutMs + run.redialCapMs
+}
 
 /** When each block that holds records became final for the first time at an honest node. */
 export const decisionTimes = (run: Run): number[] =>

@@ -1,22 +1,22 @@
 // I7: no honest key signs two conflicting votes, power loss included: no two different Notarize in one view, as others hold them, and nothing of which
 // validators keep evidence (rule 9). A node whose store was wiped or replaced by an old one is suspended before it votes anew (rule 8c).
 import type { Checker } from '../history.ts'
-import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry, phaseAt } from './inquiry.ts'
+import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry } from './inquiry.ts'
 
 /** What a key did so far. */
 interface Signer {
   /** By view and kind. */
   readonly votes: Map<string, EventOf<'signed'>>
-  /** When a new vote of it was last seen. */
-  votedAt?: number
-  /** Its store was replaced, and it did not say yet that it lacks votes. */
-  replacedBy: string | undefined
+  /** The highest view in which it was seen to vote. */
+  view: number
+  /** Its store was replaced after this view, and it did not say yet that it lacks votes. */
+  replacedAfter: number | undefined
 }
 
 export const votesOnce: Checker = run => {
   const inquiry = new Inquiry('I7', 'no honest key signs two conflicting votes')
   const signers = new Map(
-    honestOf(run).map((name): [string, Signer] => [name, { votes: new Map(), replacedBy: undefined }]),
+    honestOf(run).map((name): [string, Signer] => [name, { votes: new Map(), view: 0, replacedAfter: undefined }]),
   )
   const sign = (signer: Signer, vote: EventOf<'signed'>): void => {
     const { node, view, kind, digest, outcome } = vote
@@ -31,10 +31,11 @@ export const votesOnce: Checker = run => {
       return
     }
     signer.votes.set(`${view} ${kind}`, vote)
-    signer.votedAt = vote.at
-    if (signer.replacedBy === undefined) return
-    inquiry.broken(`${node} votes in view ${view} after ${signer.replacedBy}, without having been suspended`)
-    signer.replacedBy = undefined
+    signer.view = Math.max(signer.view, view)
+    // votes are seen some time after they were signed, so only the view tells which store signed one
+    if (signer.replacedAfter === undefined || view <= signer.replacedAfter) return
+    inquiry.broken(`${node} votes in view ${view} with a store that lacks votes, without having been suspended`)
+    signer.replacedAfter = undefined
   }
   for (const event of run.history) {
     if (event.type === 'signed') {
@@ -42,19 +43,13 @@ export const votesOnce: Checker = run => {
       if (signer) sign(signer, event)
     } else if (event.type === 'accused' && signers.has(event.node)) {
       inquiry.broken(`${event.by} holds evidence against ${event.node}, which is honest`)
-    } else if (event.type === 'fault' && event.edge === 'begins') {
-      if (event.action !== 'wipe' && event.action !== 'oldSnapshot') continue
-      // copies are taken before the faults
-      const lostFrom = event.action === 'wipe' ? -Infinity : (phaseAt(run, 'faults') ?? -Infinity)
-      for (const node of event.nodes) {
-        const signer = signers.get(node)
-        // a store that lacks no vote has nothing to contradict
-        if (signer?.votedAt !== undefined && signer.votedAt >= lostFrom)
-          signer.replacedBy = event.action === 'wipe' ? 'its disk was wiped' : 'an old store was put in place'
-      }
+    } else if (event.type === 'replaced') {
+      const signer = signers.get(event.node)
+      // a store that lacks no vote has nothing to contradict
+      if (signer && signer.view > event.keptView) signer.replacedAfter = event.lastView
     } else if (event.type === 'life' && (event.state === 'suspended' || event.state === 'refuses')) {
       const signer = signers.get(event.node)
-      if (signer) signer.replacedBy = undefined
+      if (signer) signer.replacedAfter = undefined
     }
   }
   inquiry.restsOn(`${counted(inquiry.checked, 'vote')} of ${counted(signers.size, 'honest key')}`)

@@ -317,6 +317,7 @@ export async function runReal(manifest: Manifest, options: EngineOptions, breaki
       lost: [...run.context.lost],
       timeoutMs: manifest.network.timeout,
       redialCapMs: networkLimits.redialCapMs,
+      linkMs: manifest.network.delay + manifest.network.jitter,
       history: recorder.history,
     }
   }

@@ -263,11 +263,15 @@ export class Field {
     return this.get<NodeStatus>(name, '/status')
   }
 
+  /** The status of the validator that is farthest; undefined if nobody answers. */
+  async farthest(): Promise<NodeStatus | undefined> {
+    const answers = await Promise.all(this.validators.map(name => this.status(name)))
+    return answers.filter(status => status !== undefined).sort((a, b) => b.view - a.view)[0]
+  }
+
   /** Whoever leads, by the word of those that are farthest; the first validator if nobody answers. */
   async leader(): Promise<string> {
-    const answers = await Promise.all(this.validators.map(name => this.status(name)))
-    const [farthest] = answers.filter(status => status !== undefined).sort((a, b) => b.view - a.view)
-    return farthest?.leader ?? this.validators[0]!
+    return (await this.farthest())?.leader ?? this.validators[0]!
   }
 
   /** Names for what an experiment file calls its targets. */

@@ -224,6 +224,7 @@ export async function runningNetwork(network: NetworkFiles): Promise<{ manifest:
     lost: [],
     timeoutMs: timing.timeoutMs,
     redialCapMs: networkLimits.redialCapMs,
+    linkMs: 0,
     history,
     seed: 0,
     traceHash: undefined,

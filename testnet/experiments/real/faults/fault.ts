@@ -22,7 +22,7 @@ export interface FaultContext {
   readonly progress: (line: string) => void
   readonly signal: AbortSignal
   /** Copies of stores, by validator, that `oldSnapshot` puts back. */
-  readonly snapshots: Map<string, string>
+  readonly snapshots: Map<string, Snapshot>
   /** Validators that an experiment leaves without their votes. */
   readonly lost: Set<string>
 }
@@ -53,3 +53,11 @@ export async function forAll(names: readonly string[], work: (name: string) => P
 }
 
 export const named = (nodes: readonly string[]): string => nodes.join(', ')
+
+/** An old copy of a store. */
+export interface Snapshot {
+  /** Its folder. */
+  readonly copy: string
+  /** Of a validator: it holds no vote of a later view. */
+  readonly view: number | undefined
+}

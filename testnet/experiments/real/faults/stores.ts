@@ -7,7 +7,7 @@ import { disksMissing } from '../disks.ts'
 import { bringBack } from '../healing.ts'
 import { type Damage, flipBit as flipOneBit, tearTail, typesIn } from '../store-files.ts'
 import { readStore } from '../stores.ts'
-import { type Begin, type Begun, type FaultContext, forAll, named, Skipped } from './fault.ts'
+import { type Begin, type Begun, type FaultContext, forAll, named, Skipped, type Snapshot } from './fault.ts'
 
 type Found = Extract<Seen, { type: 'damage' }>['found']
 
@@ -141,42 +141,49 @@ export const tornTail: Begin<'tornTail'> = async (context, action) => {
   return damaged(context, nodes, store => tearTail(store, context.random))
 }
 
-/** Copies the store of a validator, which is stopped for it. */
-export async function takeSnapshot({ field, snapshots }: FaultContext, folder: string, name: string): Promise<void> {
+/** Stops a process. For a validator, returns a view beyond which it cannot have voted. */
+async function stopInView({ field }: FaultContext, name: string): Promise<number | undefined> {
   await field.stop(name)
+  if (!field.validators.includes(name)) return undefined
+  // it may have been the first to enter the next one
+  return ((await field.farthest())?.view ?? Number.MAX_SAFE_INTEGER - 1) + 1
+}
+
+/** Copies the store of a process, which is stopped for it. */
+export async function takeSnapshot(context: FaultContext, folder: string, name: string): Promise<void> {
+  const { field, snapshots } = context
+  const view = await stopInView(context, name)
   const copy = path.join(folder, name)
   fs.cpSync(field.storeOf(name), copy, { recursive: true, filter: source => path.basename(source) !== 'lost+found' })
-  snapshots.set(name, copy)
+  snapshots.set(name, { copy, view })
   await field.start(name)
 }
 
-/** Has the store be something else, and the validator start with it; afterwards it rejoins, or is left as it is. */
-async function replaced(context: FaultContext, name: string, rejoin: boolean, fill: () => void): Promise<void> {
-  const { field, lost } = context
-  await field.stop(name)
+/** Starts a process with an empty store, or an old one; afterwards it rejoins, or is left as it is. */
+async function replaced(context: FaultContext, name: string, rejoin: boolean, old?: Snapshot): Promise<void> {
+  const { field, lost, recorder } = context
+  const lastView = await stopInView(context, name)
   field.wipe(name)
-  fill()
+  if (old) fs.cpSync(old.copy, field.storeOf(name), { recursive: true })
+  if (lastView !== undefined) recorder.see({ type: 'replaced', node: name, keptView: old?.view ?? 0, lastView })
   if (!rejoin || field.files.vendors.some(till => till.name === name)) lost.add(name)
   await field.start(name)
 }
 
 export const wipe: Begin<'wipe'> = async (context, action) => {
   const nodes = await context.field.resolve(action.nodes)
-  await forAll(nodes, name => replaced(context, name, action.rejoin, () => {}))
+  await forAll(nodes, name => replaced(context, name, action.rejoin))
   const end = (): Promise<void> => forAll(action.rejoin ? nodes : [], name => bringBack(context, name))
   return { nodes, text: `stores of ${named(nodes)} emptied`, end }
 }
 
 export const oldSnapshot: Begin<'oldSnapshot'> = async (context, action) => {
-  const { field, snapshots } = context
-  const nodes = await field.resolve(action.nodes)
-  await forAll(nodes, name =>
-    replaced(context, name, action.rejoin, () => {
-      const copy = snapshots.get(name)
-      if (copy === undefined) throw new MupibError('bug', `no copy of the store of ${name} was taken`)
-      fs.cpSync(copy, field.storeOf(name), { recursive: true })
-    }),
-  )
+  const nodes = await context.field.resolve(action.nodes)
+  await forAll(nodes, async name => {
+    const old = context.snapshots.get(name)
+    if (!old) throw new MupibError('bug', `no copy of the store of ${name} was taken`)
+    await replaced(context, name, action.rejoin, old)
+  })
   const end = (): Promise<void> => forAll(action.rejoin ? nodes : [], name => bringBack(context, name))
   return { nodes, text: `${named(nodes)} have the stores of an earlier time`, end }
 }
