@@ -16,6 +16,9 @@ test('a clean search passes; one with a bug leaves a smaller schedule that fails
   expect(clean.exitCode, clean.errors).toBe(0)
   expect(clean.output).toMatch(/^pass: 3 schedules/)
 
+  const all = await search('consensus', '--bug', 'outcome-not-compared', '--seeds', '1-4', '--keep-going')
+  expect(all.output.match(/^seed \d+: I\d/gm)?.length).toBeGreaterThan(1)
+
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-search-'))
   const file = path.join(folder, 'failure.json')
   try {

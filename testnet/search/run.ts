@@ -13,6 +13,7 @@ import { plantedBugs } from './planted-bugs.ts'
 import {
   addSums,
   emptySum,
+  type Order,
   type Outcome,
   play,
   prepare,
@@ -22,13 +23,13 @@ import {
   type Sum,
   shrinkTo,
 } from './seeds.ts'
-import type { Order } from './worker.ts'
 
 const usage = `npm run search -- consensus|system [options]
   consensus          validators with their ledger and stores, and nothing else: many schedules a second
   system             whole networks with bank, auditors, vendors and users: seconds for each
   --seeds FROM-TO    what to run (default 1-1000); of a single seed it says how it went
   --minutes M        begin no schedule after that
+  --keep-going       go on after a failure, and list all of them
   --trace            with a single seed or --scenario: print what happened, line by line
   --bug NAME         plant a bug and stop when it is found
   --bugs [BUG…]      plant each known bug, or those named, and say which seed found it
@@ -59,6 +60,7 @@ function parseFlags() {
     options: {
       seeds: { type: 'string', default: '1-1000' },
       minutes: { type: 'string', default: 'Infinity' },
+      'keep-going': { type: 'boolean', default: false },
       trace: { type: 'boolean', default: false },
       bug: { type: 'string' },
       bugs: { type: 'boolean', default: false },
@@ -122,7 +124,7 @@ function commandFor({ search, from, to, ...flags }: Flags, seed: number): string
 
 /** Runs seeds until all are done, the time is over or one fails. */
 async function runAll(flags: Flags, search: Search, signal: AbortSignal): Promise<Sum> {
-  const { from, to, minutes, jobs } = flags
+  const { from, to, minutes, jobs, 'keep-going': keepsGoing } = flags
   const chunk = search.of === 'system' ? 1 : 20
   const endsAt = performance.now() + minutes * 60_000
   let next = from
@@ -133,13 +135,14 @@ async function runAll(flags: Flags, search: Search, signal: AbortSignal): Promis
     jobs: Math.min(jobs, Math.ceil((to - from + 1) / chunk)),
     signal,
     next: () => {
-      if (next > to || sum.failure || performance.now() > endsAt) return undefined
-      const order = { search, from: next, count: Math.min(chunk, to - next + 1) }
+      if (next > to || (sum.failures.length > 0 && !keepsGoing) || performance.now() > endsAt) return undefined
+      const order = { search, from: next, count: Math.min(chunk, to - next + 1), keepsGoing }
       next += order.count
       return order
     },
     onAnswer: part => {
       sum = addSums(sum, part)
+      if (keepsGoing) for (const failure of part.failures) print(`seed ${failure.seed}: ${describe(failure)}`)
       progress.show()
     },
   }).catch(error => {
@@ -155,12 +158,13 @@ const describe = ({ violations, text }: Outcome): string =>
 async function runMany(flags: Flags): Promise<number> {
   const { search, shrink, out } = flags
   const startedAt = performance.now()
-  const { ran, unknown, hash, recoveryShare, failure } = await interruptible(signal => runAll(flags, search, signal))
+  const { ran, unknown, hash, recoveryShare, failures } = await interruptible(signal => runAll(flags, search, signal))
+  const [failure] = failures
   const seconds = (performance.now() - startedAt) / 1000
   const rate = `${ran} schedules in ${seconds.toFixed(1)} s (${(ran / seconds).toFixed(1)}/s)`
   if (failure) {
     print(`${search.bug ? `bug '${search.bug}' found` : 'FAIL'}: seed ${failure.seed}\n  ${describe(failure)}`)
-    print(`  repeat: ${commandFor(flags, failure.seed)}\n${rate}`)
+    print(`  repeat: ${commandFor(flags, failure.seed)}\n${rate}, ${failures.length} failed`)
     if (shrink && failure.scenario) print(`${out}: ${await shrinkTo(out, failure, search.bug)}`)
     return search.bug ? exitCodes.pass : exitCodes.fail
   }
@@ -178,7 +182,8 @@ async function runBugs(flags: Flags): Promise<number> {
   let isAllFound = true
   print('| planted bug | rule | seed | what is wrong |\n| --- | --- | --- | --- |')
   for (const { name, summary } of consensusBugs.filter(({ name }) => flags.names.includes(name))) {
-    const { failure } = await interruptible(signal => runAll(flags, { ...flags.search, bug: name }, signal))
+    const { failures } = await interruptible(signal => runAll(flags, { ...flags.search, bug: name }, signal))
+    const [failure] = failures
     isAllFound &&= failure !== undefined
     const found = failure ? `${failure.violations[0]!.invariant} | ${failure.seed}` : 'NOT FOUND | -'
     print(`| ${name} | ${found} | ${summary} |`)

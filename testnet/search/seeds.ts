@@ -45,18 +45,18 @@ export interface Sum {
   /** Over all traces, whatever their order: the same on every machine. */
   readonly hash: number
   readonly recoveryShare: number
-  /** The one with the lowest seed. */
-  readonly failure: Outcome | undefined
+  /** Lowest seed first. */
+  readonly failures: readonly Outcome[]
 }
 
-export const emptySum: Sum = { ran: 0, unknown: 0, hash: 0, recoveryShare: 0, failure: undefined }
+export const emptySum: Sum = { ran: 0, unknown: 0, hash: 0, recoveryShare: 0, failures: [] }
 
 export const addSums = (a: Sum, b: Sum): Sum => ({
   ran: a.ran + b.ran,
   unknown: a.unknown + b.unknown,
   hash: (a.hash ^ b.hash) >>> 0,
   recoveryShare: Math.max(a.recoveryShare, b.recoveryShare),
-  failure: b.failure && (!a.failure || b.failure.seed < a.failure.seed) ? b.failure : a.failure,
+  failures: [...a.failures, ...b.failures].sort((one, other) => one.seed - other.seed),
 })
 
 export type Print = (line: string) => void
@@ -114,14 +114,22 @@ export async function runSeed(search: Search, seed: number, print?: Print): Prom
 }
 
 /** Every so many seeds one schedule is run twice, which must come to the same (I13). */
-const repeatEvery = 100
+const repeatEvery = { consensus: 100, system: 25 } as const
 
-/** Runs seeds up to the first that fails. */
-export async function runSeeds(search: Search, from: number, count: number): Promise<Sum> {
+/** A run of seeds. */
+export interface Order {
+  readonly search: Search
+  readonly from: number
+  readonly count: number
+  /** Otherwise it ends with the first seed that fails. */
+  readonly keepsGoing: boolean
+}
+
+export async function runSeeds({ search, from, count, keepsGoing }: Order): Promise<Sum> {
   let sum = emptySum
-  for (let seed = from; seed < from + count && !sum.failure; seed++) {
+  for (let seed = from; seed < from + count && (keepsGoing || sum.failures.length === 0); seed++) {
     let result = await runSeed(search, seed)
-    if (seed % repeatEvery === 0 && result.outcome !== 'fail') {
+    if (seed % repeatEvery[search.of] === 0 && result.outcome !== 'fail') {
       const { traceHash } = await runSeed(search, seed)
       const text = `two traces of one seed: ${result.traceHash}, ${traceHash}`
       if (traceHash !== result.traceHash)
@@ -132,7 +140,7 @@ export async function runSeeds(search: Search, from: number, count: number): Pro
       unknown: result.outcome === 'unknown' ? 1 : 0,
       hash: (Number.parseInt(result.traceHash, 16) + seed) >>> 0,
       recoveryShare: result.recoveryShare,
-      failure: result.outcome === 'fail' ? result : undefined,
+      failures: result.outcome === 'fail' ? [result] : [],
     })
   }
   return sum

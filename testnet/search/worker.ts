@@ -1,15 +1,10 @@
 // A process of its own that runs simulated seeds: started by run.ts, ends with it.
-import { runSeeds, type Search } from './seeds.ts'
+import { type Order, runSeeds } from './seeds.ts'
 
-export interface Order {
-  readonly search: Search
-  readonly from: number
-  readonly count: number
-}
+// Schedules are full of errors that are expected. A single seed with --trace shows where one comes from.
+Error.stackTraceLimit = 0
 
-process.on('message', ({ search, from, count }: Order) => {
-  void runSeeds(search, from, count).then(sum => process.send?.(sum))
-})
+process.on('message', (order: Order) => void runSeeds(order).then(sum => process.send?.(sum)))
 process.on('disconnect', () => process.exit(0))
 // Ctrl-C reaches the whole group of processes: the one that started this one ends it, once it has its figures.
 process.on('SIGINT', () => {})
