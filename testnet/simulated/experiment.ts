@@ -5,7 +5,7 @@ import { realEngine } from '../experiments/real/engine.ts'
 import { worldFiles } from './files.ts'
 import { processTable } from './machine.ts'
 import { freeSignals } from './replaced/abort-signal.ts'
-import { freeParsers } from './replaced/http.ts'
+import { freeHttp } from './replaced/http.ts'
 import { currentLife, Scheduler } from './scheduler.ts'
 
 /** How long a run may take beside its phases until it is given up, in milliseconds of virtual time. */
@@ -56,7 +56,7 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     const isDone = (): boolean => result !== undefined || failure !== undefined
     await scheduler.run({ until, eventsMax: options.eventsMax ?? Number.POSITIVE_INFINITY, isDone })
   } finally {
-    freeParsers()
+    freeHttp()
     freeSignals()
     process.off('unhandledRejection', onError).off('uncaughtException', onError)
   }

@@ -16,8 +16,15 @@ function tracked(socket: Duplex): Duplex {
   return socket.once('close', () => unclosed.delete(socket))
 }
 
-/** Call this when a world is over. Node holds a connection's native parser until it closes, and with it the whole world. */
-export function freeParsers(): void {
+/** Closes a server that is still open. Those of a run that broke off never are. */
+const closers = new Set<() => void>()
+
+/**
+ * Call this when a world is over. Node holds a connection's native parser until it closes, and a timer holds each open
+ * server. Either keeps the whole world in memory.
+ */
+export function freeHttp(): void {
+  for (const close of closers) close()
   for (const { parser } of unclosed) {
     parser?.remove()
     parser?.close()
@@ -99,7 +106,11 @@ export function createServer(options: real.ServerOptions, listener?: real.Reques
   accepting.on('error', error => server.emit('error', error))
   accepting.on('listening', () => server.emit('listening'))
   // its own watch over connections would go on in real time
-  currentLife()?.onEnd(() => close(() => {}))
+  const end = (): void => {
+    if (closers.delete(end)) close(() => {})
+  }
+  closers.add(end)
+  currentLife()?.onEnd(end)
   return Object.defineProperties(server, {
     listening: { get: () => accepting.listening },
     address: { value: () => accepting.address() },

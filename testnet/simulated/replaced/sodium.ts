@@ -1,5 +1,7 @@
 // proto/sodium.ts of the simulated build. Most simulated worlds sign with hashes over the public key and the message: a
 // forger who knows no better is found out as well, and half of the processor time was spent on signatures.
+import { LRUCache } from 'lru-cache'
+import { toLatin1 } from '../../../proto/bytes.ts'
 import { sodium as installed, type Sodium } from '../../../proto/sodium.ts'
 import { chargeCheck } from '../costs.ts'
 import { currentScheduler } from '../scheduler.ts'
@@ -25,8 +27,18 @@ function hashedSignature(message: Uint8Array, publicKey: Uint8Array): Buffer {
   return signature
 }
 
+/** Every process of a world checks the same few keys. */
+const validPoints = new LRUCache<string, boolean>({ max: 256 })
+
 export const sodium: Sodium = {
   ...real,
+
+  crypto_core_ed25519_is_valid_point(point) {
+    const name = toLatin1(point)
+    const isValid = validPoints.get(name) ?? real.crypto_core_ed25519_is_valid_point(point)
+    validPoints.set(name, isValid)
+    return isValid
+  },
 
   crypto_sign_detached(signature, message, secretKey) {
     // a secret key is the seed followed by the public key
