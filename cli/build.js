@@ -13,6 +13,7 @@ const programs = [
   'testnet/load/crash/shopper.ts',
   'testnet/experiments/worker.ts',
   'testnet/paper/worker.ts',
+  'testnet/search/worker.ts',
 ]
 
 // Processes that still run an older build load parts of it when they need them.

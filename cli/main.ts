@@ -111,6 +111,11 @@ export const groups: readonly Group[] = [
     add: async program => (await import('../testnet/experiments/commands.ts')).addExperimentCommands(program),
   },
   {
+    name: 'search',
+    description: 'random schedules in virtual time, until one breaks a rule',
+    add: async program => (await import('../testnet/search/commands.ts')).addSearchCommands(program),
+  },
+  {
     name: 'bench',
     description: 'the benchmarks',
     add: async program => (await import('../testnet/bench/commands.ts')).addBenchCommand(program),

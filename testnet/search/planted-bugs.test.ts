@@ -1,4 +1,4 @@
-// Random schedules find planted bugs: a check counts only if it can fail. `npm run search -- system --bugs` looks for all.
+// Random schedules find planted bugs: a check counts only if it can fail. `mupib search system --bugs` looks for all.
 import { expect, test } from 'vitest'
 import { plantedBugNamed } from './planted-bugs.ts'
 import { runWholeSchedule } from './whole-system.ts'

@@ -1,14 +1,11 @@
-// Looks for a schedule that breaks a rule, on all cores of this machine: `npm run search -- consensus --seeds 1-10000`.
-// Exit codes: 0 nothing found, 1 a violation (or a planted bug that was not found), 2 wrong use, 3 nothing was put to the test.
-import { availableParallelism } from 'node:os'
-import { parseArgs } from 'node:util'
+// Runs a search as its options say, and reports what it found.
+import { exitCodes } from '../../cli/shared/errors.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
-import { adversaryNames, isAdversaryName } from '../../consensus/adversaries/index.ts'
+import { type Output, printable, table } from '../../cli/shared/output.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { createProgress, exitCodes, runToExit, wholeNumber, wholeNumbers } from '../shared/script.ts'
 import { streamOnCores } from '../shared/worker-pool.ts'
 import { consensusBugs } from './consensus/bugs.ts'
-import { findBugs } from './find-bugs.ts'
+import type { Found, Hunted, HuntOrder } from './hunt.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import {
   addSums,
@@ -24,187 +21,215 @@ import {
   shrinkTo,
 } from './seeds.ts'
 
-const usage = `npm run search -- consensus|system [options]
-  consensus          validators with their ledger and stores, and nothing else: many schedules a second
-  system             whole networks with bank, auditors, vendors and users: seconds for each
-  --seeds FROM-TO    what to run (default 1-1000); of a single seed it says how it went
-  --minutes M        begin no schedule after that
-  --keep-going       go on after a failure, and list all of them
-  --trace            with a single seed or --scenario: print what happened, line by line
-  --bug NAME         plant a bug and stop when it is found
-  --bugs [BUG…]      plant each known bug, or those named, and say which seed found it
-  --jobs N           processes (default: one per core)
-Of the whole system:
-  --tries N          with --bugs: schedules in which one makes a difference and is not found, at most (default 10)
-Of consensus alone:
-  --validators LIST  numbers of validators to choose from, such as 4,7,10 (default: 4 to 7, mostly 4)
-  --adversary NAME   what faulty validators do: ${adversaryNames.join(', ')}
-  --byzantine N      how many are adversaries; more than the protocol tolerates is allowed
-  --twins            some validators run twice; seeds below 65536 are all cases of four validators in four views
-  --twin-count N     so many of four validators
-  --shrink           make the first failing schedule smaller, and store it
-  --out FILE         where (default search-failure.json)
-  --scenario FILE    run a stored schedule again`
+export interface SearchOptions extends Omit<Search, 'of'> {
+  readonly seeds: { readonly from: number; readonly to: number }
+  readonly minutes?: number
+  readonly keepGoing?: boolean
+  readonly trace?: boolean
+  /** True for all. */
+  readonly bugs?: true | readonly string[]
+  readonly tries?: number
+  readonly jobs: number
+  readonly shrink?: boolean
+  readonly out?: string
+  readonly scenario?: string
+}
+
+interface Context {
+  readonly search: Search
+  readonly options: SearchOptions
+  readonly output: Output
+}
 
 const worker = new URL('./worker.ts', import.meta.url)
+const progressEveryMs = 10_000
 
-function parseSeeds(text: string): { from: number; to: number } {
-  const [first = '', last = first] = text.split('-')
-  const from = wholeNumber('seeds', first, 0, Number.MAX_SAFE_INTEGER)
-  return { from, to: wholeNumber('seeds', last, from, Number.MAX_SAFE_INTEGER) }
-}
-
-function parseFlags() {
-  const { values, positionals } = parseArgs({
-    allowPositionals: true,
-    options: {
-      seeds: { type: 'string', default: '1-1000' },
-      minutes: { type: 'string', default: 'Infinity' },
-      'keep-going': { type: 'boolean', default: false },
-      trace: { type: 'boolean', default: false },
-      bug: { type: 'string' },
-      bugs: { type: 'boolean', default: false },
-      tries: { type: 'string', default: '10' },
-      jobs: { type: 'string', default: String(availableParallelism()) },
-      validators: { type: 'string' },
-      adversary: { type: 'string' },
-      byzantine: { type: 'string' },
-      twins: { type: 'boolean', default: false },
-      'twin-count': { type: 'string' },
-      shrink: { type: 'boolean', default: false },
-      out: { type: 'string', default: 'search-failure.json' },
-      scenario: { type: 'string' },
-    },
-  })
-  const { adversary, byzantine, validators, bug, twins, 'twin-count': twinCount, ...flags } = values
-  const [of, ...named] = positionals
-  if ((of !== 'consensus' && of !== 'system') || (named.length > 0 && !flags.bugs))
-    throw new MupibError('usage', 'say what to search: consensus or system')
-  if (adversary !== undefined && !isAdversaryName(adversary))
-    throw new MupibError('usage', `--adversary: none is called '${adversary}'`)
-  const minutes = Number(flags.minutes)
-  if (!(minutes > 0)) throw new MupibError('usage', `--minutes: a number above 0, not '${flags.minutes}'`)
-  const search: Search = {
-    of,
-    adversary,
-    byzantine: byzantine === undefined ? undefined : wholeNumber('byzantine', byzantine, 0, 31),
-    validators: validators === undefined ? undefined : wholeNumbers('validators', validators, 1, 31),
-    twins: twinCount === undefined ? twins : wholeNumber('twin-count', twinCount, 1, 4),
-    bug,
+/**
+ * Returns the exit code: `refused` if a rule was broken or a planted bug was not found, `unknown` if nothing was put
+ * to the test. Throws `usage` for an unknown bug, and `bad_input` for a file without a schedule.
+ */
+export function runSearch(of: Search['of'], options: SearchOptions, output: Output): Promise<number> {
+  const { validators, adversary, byzantine, twins, bug, bugs, seeds, scenario } = options
+  const context = { search: { of, validators, adversary, byzantine, twins, bug }, options, output }
+  const known = of === 'consensus' ? consensusBugs : plantedBugs
+  const named = (name: string) => {
+    const planted = known.find(one => one.name === name)
+    if (planted) return planted
+    const hint = `there are ${known.map(one => one.name).join(', ')}`
+    throw new MupibError('usage', `no planted bug is called '${name}'`, { hint })
   }
-  const known = (of === 'consensus' ? consensusBugs : plantedBugs).map(({ name }) => name)
-  for (const name of bug === undefined ? named : [bug])
-    if (!known.includes(name))
-      throw new MupibError('usage', `no planted bug is called '${name}'; there are ${known.join(', ')}`)
-  const { jobs, seeds } = flags
-  return {
-    ...flags,
-    ...parseSeeds(seeds),
-    search,
-    minutes,
-    names: named.length > 0 ? named : known,
-    tries: wholeNumber('tries', flags.tries, 1, 1e9),
-    jobs: wholeNumber('jobs', jobs, 1, 256),
-  }
+  if (bug !== undefined) named(bug)
+  if (bugs) return interruptible(signal => runBugs(context, bugs === true ? known : bugs.map(named), signal))
+  if (scenario !== undefined || seeds.from === seeds.to) return runOne(context)
+  return interruptible(signal => runMany(context, signal))
 }
 
-type Flags = ReturnType<typeof parseFlags>
-
-const print = (line: string): void => console.log(line)
-
-/** The command that shows a schedule. */
-function commandFor({ search, from, to, ...flags }: Flags, seed: number): string {
-  const { of, twins, ...rest } = search
-  const wishes = Object.entries(rest).flatMap(([name, value]) => (value === undefined ? [] : [`--${name} ${value}`]))
-  if (typeof twins === 'number') wishes.push(`--twin-count ${twins}`)
-  else if (twins) wishes.push('--twins')
-  const what = flags.scenario === undefined ? `--seeds ${seed}` : `--scenario ${flags.scenario}`
-  return ['npm run search --', of, what, ...wishes, '--trace'].join(' ')
+/** Returns the command that shows a schedule. */
+function commandFor({ search: { of, ...wishes }, options: { scenario } }: Context, seed: number): string {
+  const words = Object.entries(wishes).flatMap(([name, value]) =>
+    value === undefined ? [] : [value === true ? `--${name}` : `--${name} ${value}`],
+  )
+  const what = scenario === undefined ? `--seeds ${seed}` : `--scenario ${scenario}`
+  return ['mupib search', of, what, ...words, '--trace'].join(' ')
 }
 
-/** Runs seeds until all are done, the time is over or one fails. */
-async function runAll(flags: Flags, search: Search, signal: AbortSignal): Promise<Sum> {
-  const { from, to, minutes, jobs, 'keep-going': keepsGoing } = flags
-  const chunk = search.of === 'system' ? 1 : 20
-  const endsAt = performance.now() + minutes * 60_000
-  let next = from
-  let sum = emptySum
-  const progress = createProgress(seconds => `${sum.ran} schedules, ${(sum.ran / seconds).toFixed(1)}/s`)
-  await prepare(search)
-  await streamOnCores<Order, Sum>(worker, {
-    jobs: Math.min(jobs, Math.ceil((to - from + 1) / chunk)),
+/** A schedule as it is reported. */
+function reportOf(context: Context, { seed, outcome, traceHash, violations, text }: Outcome) {
+  return { seed, outcome, traceHash, violations, schedule: text, repeat: commandFor(context, seed) }
+}
+
+function describe({ seed, outcome, traceHash, violations, schedule, repeat }: ReturnType<typeof reportOf>): string {
+  const broken = violations.map(({ invariant, text }) => `${invariant}: ${text}`)
+  const again = outcome === 'fail' ? [`repeat: ${repeat}`] : []
+  return [`${outcome}: seed ${seed}, trace ${traceHash}`, ...broken, `(${schedule})`, ...again].join('\n  ')
+}
+
+async function runOne(context: Context): Promise<number> {
+  const { search, options, output } = context
+  const print = options.trace ? (line: string) => void process.stdout.write(`${printable(line)}\n`) : undefined
+  const stored = options.scenario === undefined ? undefined : readScenario(options.scenario)
+  const result = stored
+    ? await play(stored.seed, stored.scenario, stored.bug, print)
+    : await runSeed(search, options.seeds.from, print)
+  output.result(reportOf(context, result), describe)
+  return { pass: exitCodes.done, fail: exitCodes.refused, unknown: exitCodes.unknown }[result.outcome]
+}
+
+/** Hands out seeds to all cores, in their order, until they or the time run out. An interrupt ends it without an error. */
+async function onCores<Sent, Answer>(
+  { options: { seeds, minutes = Number.POSITIVE_INFINITY, jobs }, output }: Context,
+  signal: AbortSignal,
+  work: {
+    readonly chunk: number
+    /** Undefined if there is nothing more to look for. */
+    orderOf(from: number, count: number): Sent | undefined
+    onAnswer(answer: Answer): void
+    progress(seconds: number): string
+  },
+): Promise<void> {
+  const startedAt = performance.now()
+  let shownAt = startedAt
+  let next = seeds.from
+  await streamOnCores<Sent, Answer>(worker, {
+    jobs: Math.min(jobs, Math.ceil((seeds.to - seeds.from + 1) / work.chunk)),
     signal,
     next: () => {
-      if (next > to || (sum.failures.length > 0 && !keepsGoing) || performance.now() > endsAt) return undefined
-      const order = { search, from: next, count: Math.min(chunk, to - next + 1), keepsGoing }
-      next += order.count
-      return order
+      const count = Math.min(work.chunk, seeds.to - next + 1)
+      if (count === 0 || performance.now() > startedAt + minutes * 60_000) return undefined
+      next += count
+      return work.orderOf(next - count, count)
     },
-    onAnswer: part => {
-      sum = addSums(sum, part)
-      if (keepsGoing) for (const failure of part.failures) print(`seed ${failure.seed}: ${describe(failure)}`)
-      progress.show()
+    onAnswer: answer => {
+      work.onAnswer(answer)
+      if (performance.now() - shownAt < progressEveryMs) return
+      shownAt = performance.now()
+      output.progress(work.progress((shownAt - startedAt) / 1_000))
     },
   }).catch(error => {
     if (!signal.aborted) throw error
   })
-  progress.end()
+}
+
+const rateText = (ran: number, seconds: number): string =>
+  `${ran} schedules in ${seconds.toFixed(1)} s (${(ran / seconds).toFixed(2)}/s)`
+
+async function sumOf(context: Context, signal: AbortSignal): Promise<Sum> {
+  const { search, options, output } = context
+  const keepsGoing = options.keepGoing === true
+  let sum = emptySum
+  await prepare(search)
+  await onCores<Order, Sum>(context, signal, {
+    chunk: search.of === 'system' ? 1 : 20,
+    orderOf: (from, count) =>
+      keepsGoing || sum.failures.length === 0 ? { search, from, count, keepsGoing } : undefined,
+    onAnswer: part => {
+      sum = addSums(sum, part)
+      if (keepsGoing) for (const failure of part.failures) output.progress(describe(reportOf(context, failure)))
+    },
+    progress: seconds => rateText(sum.ran, seconds),
+  })
   return sum
 }
 
-const describe = ({ violations, text }: Outcome): string =>
-  [...violations.map(({ invariant, text }) => `${invariant}: ${text}`), `(${text})`].join('\n  ')
-
-async function runMany(flags: Flags): Promise<number> {
-  const { search, shrink, out } = flags
+async function runMany(context: Context, signal: AbortSignal): Promise<number> {
+  const { search, options, output } = context
   const startedAt = performance.now()
-  const { ran, unknown, hash, recoveryShare, failures } = await interruptible(signal => runAll(flags, search, signal))
-  const [failure] = failures
-  const seconds = (performance.now() - startedAt) / 1000
-  const rate = `${ran} schedules in ${seconds.toFixed(1)} s (${(ran / seconds).toFixed(1)}/s)`
-  if (failure) {
-    print(`${search.bug ? `bug '${search.bug}' found` : 'FAIL'}: seed ${failure.seed}\n  ${describe(failure)}`)
-    print(`  repeat: ${commandFor(flags, failure.seed)}\n${rate}, ${failures.length} failed`)
-    if (shrink && failure.scenario) print(`${out}: ${await shrinkTo(out, failure, search.bug)}`)
-    return search.bug ? exitCodes.pass : exitCodes.fail
-  }
-  const untested = unknown > 0 ? `, ${unknown} of them unknown (nothing to test)` : ''
-  print(`${search.bug ? `bug '${search.bug}' NOT found` : 'pass'}: ${rate}${untested}`)
-  print(
-    `traces ${hash.toString(16).padStart(8, '0')}, slowest recovery ${(100 * recoveryShare).toFixed(0)} % of its bound`,
+  const { ran, unknown, hash, recoveryShare, failures } = await sumOf(context, signal)
+  const seconds = (performance.now() - startedAt) / 1_000
+  const [first] = failures
+  const shrunk = options.shrink && first ? await shrinkTo(options.out!, first, search.bug) : undefined
+  const traces = hash.toString(16).padStart(8, '0')
+  const listed = failures.map(failure => reportOf(context, failure))
+  output.result({ ran, unknown, seconds, traces, recoveryShare, failures: listed, shrunk }, () =>
+    [
+      ...listed.map(describe),
+      `${rateText(ran, seconds)}: ${failures.length} failed, ${unknown} had nothing to test; traces ${traces}`,
+      ...(recoveryShare > 0 ? [`the slowest recovery took ${(100 * recoveryShare).toFixed(0)} % of its bound`] : []),
+      ...(search.bug === undefined ? [] : [`bug '${search.bug}' ${first ? 'found' : 'NOT found'}`]),
+      ...(shrunk === undefined ? [] : [`${options.out}: ${shrunk}`]),
+    ].join('\n'),
   )
-  if (search.bug) return exitCodes.fail
-  return unknown === ran ? exitCodes.unknown : exitCodes.pass
+  if ((first === undefined) !== (search.bug === undefined)) return exitCodes.refused
+  return unknown === ran ? exitCodes.unknown : exitCodes.done
 }
 
-async function runBugs(flags: Flags): Promise<number> {
-  if (flags.search.of === 'system') return findBugs(flags)
-  let isAllFound = true
-  print('| planted bug | rule | seed | what is wrong |\n| --- | --- | --- | --- |')
-  for (const { name, summary } of consensusBugs.filter(({ name }) => flags.names.includes(name))) {
-    const { failures } = await interruptible(signal => runAll(flags, { ...flags.search, bug: name }, signal))
-    const [failure] = failures
-    isAllFound &&= failure !== undefined
-    const found = failure ? `${failure.violations[0]!.invariant} | ${failure.seed}` : 'NOT FOUND | -'
-    print(`| ${name} | ${found} | ${summary} |`)
+/** What a search for planted bugs has come to. */
+interface BugSearch {
+  readonly found: Map<string, Omit<Found, 'ms'> & { readonly ms?: number }>
+  /** Rules that broke without any bug. */
+  readonly failures: string[]
+}
+
+/** Schedules of consensus alone are cheap, so each bug gets a search of its own. */
+async function findInConsensus(context: Context, names: readonly string[], signal: AbortSignal): Promise<BugSearch> {
+  const found: BugSearch['found'] = new Map()
+  for (const bug of names) {
+    const [first] = (await sumOf({ ...context, search: { ...context.search, bug } }, signal)).failures
+    if (first) found.set(bug, { bug, seed: first.seed, by: first.violations[0]!.invariant })
+    context.output.progress(`${bug}: ${first ? `seed ${first.seed}` : 'not found'}`)
   }
-  return isAllFound ? exitCodes.pass : exitCodes.fail
+  return { found, failures: [] }
 }
 
-/** Runs one schedule and says how it went. */
-async function runOne(flags: Flags): Promise<number> {
-  const show = flags.trace ? print : undefined
-  const stored = flags.scenario === undefined ? undefined : readScenario(flags.scenario)
-  const result = stored
-    ? await play(stored.seed, stored.scenario, stored.bug, show)
-    : await runSeed(flags.search, flags.from, show)
-  print(`${result.outcome}: seed ${result.seed}, trace ${result.traceHash}\n  ${describe(result)}`)
-  if (result.outcome === 'fail' && !flags.trace) print(`  trace: ${commandFor(flags, result.seed)}`)
-  return exitCodes[result.outcome]
+async function findInSystem(context: Context, names: readonly string[], signal: AbortSignal): Promise<BugSearch> {
+  const { options, output } = context
+  const { found, failures }: BugSearch = { found: new Map(), failures: [] }
+  const tries = new Map(names.map(name => [name, 0]))
+  await onCores<HuntOrder, Hunted>(context, signal, {
+    chunk: 1,
+    orderOf: seed => {
+      const bugs = names.filter(name => !found.has(name) && tries.get(name)! < options.tries!)
+      return bugs.length === 0 ? undefined : { seed, bugs }
+    },
+    onAnswer: ({ seed, failure, tried, found: ones }) => {
+      if (failure !== undefined) failures.push(`seed ${seed} without any bug: ${failure}`)
+      for (const bug of tried) tries.set(bug, tries.get(bug)! + 1)
+      for (const one of ones.filter(({ bug }) => seed < (found.get(bug)?.seed ?? Number.POSITIVE_INFINITY))) {
+        found.set(one.bug, one)
+        output.progress(`${one.bug}: seed ${seed}`)
+      }
+    },
+    progress: () => `${found.size} of ${names.length} bugs found`,
+  })
+  return { found, failures }
 }
 
-await runToExit(usage, async () => {
-  const flags = parseFlags()
-  if (flags.bugs) return runBugs(flags)
-  return flags.scenario !== undefined || flags.from === flags.to ? runOne(flags) : runMany(flags)
-})
+async function runBugs(
+  context: Context,
+  planted: readonly { readonly name: string; readonly summary: string }[],
+  signal: AbortSignal,
+): Promise<number> {
+  const find = context.search.of === 'system' ? findInSystem : findInConsensus
+  const names = planted.map(({ name }) => name)
+  const { found, failures } = await find(context, names, signal)
+  const bugs = planted.map(({ name, summary }) => ({ bug: name, summary, ...found.get(name) }))
+  const text = table(bugs, [
+    { head: 'bug', cell: ({ bug }) => bug },
+    { head: 'seed', cell: ({ seed }) => seed ?? 'NOT found', right: true },
+    { head: 'time', cell: ({ ms }) => (ms === undefined ? '' : `${(ms / 1_000).toFixed(1)} s`), right: true },
+    { head: 'rule', cell: ({ by }) => by?.split(' ')[0] ?? '' },
+    { head: 'what is wrong', cell: ({ summary }) => summary },
+  ])
+  context.output.result({ bugs, failures }, () => [text, ...failures].join('\n'))
+  return found.size === names.length && failures.length === 0 ? exitCodes.done : exitCodes.refused
+}

@@ -1,9 +1,9 @@
-// Runs simulated schedules one after the other, of consensus alone or of the whole system: what `npm run search` has done on every core.
+// Runs simulated schedules one after the other, of consensus alone or of the whole system: what `mupib search` has done on every core.
 import * as fs from 'node:fs'
 import type { AdversaryName } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { loadSimulated } from '../simulated/build.ts'
+import { buildSimulated, loadSimulated } from '../simulated/build.ts'
 import { patchesOf, plant } from './bugs/change.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import type { Scenario } from './consensus/scenario.ts'
@@ -63,15 +63,18 @@ export type Print = (line: string) => void
 
 const consensusBugNamed = (name: string | undefined) => consensusBugs.find(bug => bug.name === name)
 
+const consensusEntry = 'testnet/search/consensus/index.ts'
+const patchesFor = (bug: string | undefined) => (bug === undefined ? [] : patchesOf(consensusBugs))
+
 /** Loads the simulation of consensus alone; with a planted bug, if one is named. */
 async function loadConsensus(bug: string | undefined): Promise<typeof import('./consensus/index.ts')> {
   plant(consensusBugNamed(bug))
-  return loadSimulated('testnet/search/consensus/index.ts', bug === undefined ? [] : patchesOf(consensusBugs))
+  return loadSimulated(consensusEntry, patchesFor(bug))
 }
 
 /** Builds what the search runs, so that its processes need not each do so. */
 export async function prepare({ of, bug }: Search): Promise<void> {
-  if (of === 'consensus') await loadConsensus(bug)
+  if (of === 'consensus') await buildSimulated(consensusEntry, patchesFor(bug))
 }
 
 /** Returns the schedule of a seed. */

@@ -1,10 +1,13 @@
 // A process of its own that runs simulated seeds: started by run.ts, ends with it.
+import { type HuntOrder, hunt } from './hunt.ts'
 import { type Order, runSeeds } from './seeds.ts'
 
 // Schedules are full of errors that are expected. A single seed with --trace shows where one comes from.
 Error.stackTraceLimit = 0
 
-process.on('message', (order: Order) => void runSeeds(order).then(sum => process.send?.(sum)))
+process.on('message', (order: Order | HuntOrder) => {
+  void ('bugs' in order ? hunt(order) : runSeeds(order)).then(answer => process.send?.(answer))
+})
 process.on('disconnect', () => process.exit(0))
 // Ctrl-C reaches the whole group of processes: the one that started this one ends it, once it has its figures.
 process.on('SIGINT', () => {})

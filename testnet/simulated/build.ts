@@ -47,6 +47,7 @@ const forOurs: Readonly<Record<string, string>> = {
   'testnet/experiments/real/store-files.ts': 'store-files.ts',
   'testnet/experiments/simulated-engine.ts': 'no-simulation.ts',
   'testnet/network/folder-lock.ts': 'folder-lock.ts',
+  'testnet/search/run.ts': 'no-simulation.ts',
 }
 
 /** What has the globals. */

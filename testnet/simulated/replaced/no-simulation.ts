@@ -1,6 +1,8 @@
-// testnet/experiments/simulated-engine.ts of the simulated build, which simulates nothing itself.
+// What starts simulations, in the simulated build, which simulates nothing itself.
 import { MupibError } from '../../../proto/errors.ts'
 
 export function simulatedEngine(): never {
-  throw new MupibError('bug', 'a simulated process runs no simulated experiments')
+  throw new MupibError('bug', 'a simulated process runs no simulations')
 }
+
+export const runSearch = (): never => simulatedEngine()
