@@ -61,7 +61,7 @@ test('every dishonest client and vendor of channels is tried', () => {
 
 test('most experiments run as they are on both engines', () => {
   const partly = shipped.filter(({ manifest }) => enginesFor(manifest).length < 2).map(({ reference }) => reference)
-  expect(partly).toEqual(['kill-at-boundary', 'scarce-machine'])
+  expect(partly).toEqual(['bad-calls', 'kill-at-boundary', 'scarce-machine'])
 })
 
 test('an experiment is found by name or path, and a mistyped one gets a hint', () => {

@@ -66,6 +66,10 @@ const actions = {
   followLeader: z
     .strictObject({ every: duration.default(500) })
     .transform(({ every }): { readonly looksEvery: number } => ({ looksEvery: every })),
+  /** Each packet to or from these processes, HTTP or not, breaks its connection with this probability. */
+  lostCalls: z.strictObject({ nodes: targets, rate: share }),
+  /** Each packet to or from these processes takes up to so much longer. */
+  slowCalls: z.strictObject({ nodes: targets, by: duration }),
   // processes
   kill: z.strictObject({ nodes: targets }),
   /** At a write or a send, drawn from the seed. */
@@ -102,6 +106,8 @@ const actions = {
   revoke: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank', 'flooder']) }),
   /** Another certificate for the same key, with which the member is started again. */
   renew: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank']) }),
+  /** The member is admitted with a new key, and started again with it. */
+  admit: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank']) }),
 } as const
 
 export type ActionName = keyof typeof actions

@@ -281,6 +281,9 @@ test('an experiment written as a file reads as the same experiment', () => {
     revoke: '{member: auditor}',
     oldWallet: '{}',
     renew: '{member: bank}',
+    admit: '{member: auditor}',
+    lostCalls: '{nodes: bank, rate: 0.1}',
+    slowCalls: '{nodes: [auditor, vendor-1], by: 2s}',
   }
   const faults = actionNames.map(name => `  - {at: 1s, for: 2s, every: 2500ms, ${name}: ${parts[name] ?? nodes}}`)
   const manifest = parseManifest(

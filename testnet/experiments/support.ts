@@ -7,8 +7,8 @@ export type EngineName = (typeof engineNames)[number]
 const unsupported: Readonly<Record<EngineName, readonly ActionName[]>> = {
   // no memory and no descriptors of its own
   simulated: ['littleHeap', 'noDescriptors'],
-  // a process is not to be stopped between two of its own statements
-  real: ['killAtBoundary'],
+  // a process is not to be stopped between two of its own statements, and the relay stands between validators only
+  real: ['killAtBoundary', 'lostCalls', 'slowCalls'],
 }
 
 export const givesFault = (engine: EngineName, action: ActionName): boolean => !unsupported[engine].includes(action)

@@ -1,5 +1,6 @@
 // A running network as loads use it: creates users with money, and calls the bank and the auditors as their operators.
 import { randomBytes } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { openAuditorHome } from '../../cli/auditor/home.ts'
 import { identityOf } from '../../cli/shared/actor-home.ts'
@@ -18,7 +19,7 @@ import { assert } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Presentation, signStatement, statementToJson } from '../../proto/statements.ts'
 import { bankOperator } from '../network/accounts.ts'
-import { type NetworkFiles, writeJson } from '../network/folders.ts'
+import { type Actor, type NetworkFiles, writeJson } from '../network/folders.ts'
 
 /** Calls a service as its operator. */
 export type Operator = ReturnType<typeof ownService>
@@ -35,18 +36,34 @@ export interface Market {
   readonly auditor: Operator
 }
 
+/** Connects anew whenever the party has got another certificate. */
+function withPresentKey({ certificateFile }: Actor, connect: () => Operator): Operator {
+  let known: { readonly certificate: string; readonly call: Operator } | undefined
+  return (...request) => {
+    const certificate = readFileSync(certificateFile, 'utf8')
+    if (known?.certificate !== certificate) known = { certificate, call: connect() }
+    return known.call(...request)
+  }
+}
+
 /** Connects to the services of a running network. Throws `unreachable`. */
 export function openMarket(files: NetworkFiles): Market {
   const bank = readGenesis(files.genesisFile).members.find(({ role }) => role === 'bank')
   assert(bank, 'a local network has a bank')
   const auditors = new Map(
-    files.auditors.map(({ name, folder }) => {
-      const { base } = serviceNamed(files.servicesFile, name, 'auditor')
-      return [name, ownService(identityOf(openAuditorHome(folder)), base)]
+    files.auditors.map(actor => {
+      const { base } = serviceNamed(files.servicesFile, actor.name, 'auditor')
+      return [actor.name, withPresentKey(actor, () => ownService(identityOf(openAuditorHome(actor.folder)), base))]
     }),
   )
   const auditor = auditors.get(files.auditor.name)!
-  return { files, tokenValue: bank.tokenValue, bank: bankOperator(files), auditors, auditor }
+  return {
+    files,
+    tokenValue: bank.tokenValue,
+    bank: withPresentKey(files.bank, () => bankOperator(files)),
+    auditors,
+    auditor,
+  }
 }
 
 /** Opens a user's account with money, and creates its wallet if it has none. The default auditor is the first. */

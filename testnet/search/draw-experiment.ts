@@ -70,6 +70,7 @@ export function drawExperiment(seed: number): Manifest {
     const long = { phases: { ...drawn.phases, faults: '24s' }, load: { ...drawn.load, rate: 4 } }
     return manifestSchema.parse({ ...drawn, ...long, network: { ...drawn.network, processors: count + 1 }, faults })
   }
+  if (!kind.isSlow) drawn.faults.push(...drawPartyFaults(new Random(seed).fork(78), named))
   // only a bank and an auditor that are there, with all that they knew, can tell a wallet that it is old
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
@@ -164,6 +165,21 @@ function drawFaults(random: Random, named: Named, heavy: readonly string[]): obj
   const parties = named.parties.map(name => (name === 'till' ? 'vendor-1' : name))
   if (heavy.length > 0 && random.chance(0.4)) faults.push(drawStoreFault(random, { ...named, parties }, heavy))
   return faults
+}
+
+/** Calls of a party are lost or slow, or a member gets a new key. */
+function drawPartyFaults(random: Random, { parties, services, faultsMs }: Named): object[] {
+  if (random.chance(0.6)) return []
+  const at = asText(random.below(faultsMs >> 1))
+  const nodes = random.chance(0.2) ? [...new Set(parties)] : [random.pick(parties)]
+  return [
+    random.pick([
+      { at, lostCalls: { nodes, rate: random.pick([0.02, 0.1]) } },
+      { at, for: '1s', lostCalls: { nodes, rate: random.pick([0.3, 1]) } },
+      { at, slowCalls: { nodes, by: random.pick(['50ms', '400ms', '2s']) } },
+      { at, admit: { member: random.pick(services) } },
+    ]),
+  ]
 }
 
 /** Dies at one write or send after the other, and is away for a moment or for longer than most payments may take. */

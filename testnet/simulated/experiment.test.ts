@@ -59,6 +59,7 @@ const faults: Readonly<Record<string, readonly object[]>> = {
     { flap: { links: { of: 'v3' }, down: '50ms', up: '50ms' } },
     { cut: { from: 'v1', to: ['v2', 'v3'] } },
   ],
+  calls: [{ lostCalls: { nodes: ['auditor', 'vendor-1'], rate: 0.2 } }, { slowCalls: { nodes: 'bank', by: '200ms' } }],
   partitions: [
     { partition: { groups: [['v1', 'v2'], ['v3']] } },
     { isolate: { nodes: 'leader' } },
@@ -84,7 +85,7 @@ const faults: Readonly<Record<string, readonly object[]>> = {
   ],
   'floods and old wallets': [{ flood: { by: 'auditor', perSecond: 100 } }, { oldWallet: {} }],
   revocations: [{ revoke: { member: 'auditor' } }],
-  renewals: [{ renew: { member: 'auditor' } }],
+  'renewals and new keys': [{ renew: { member: 'auditor' } }, { admit: { member: 'bank' } }],
 }
 const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 

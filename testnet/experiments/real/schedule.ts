@@ -22,6 +22,7 @@ const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'clockJump',
   'revoke',
   'renew',
+  'admit',
 ])
 
 /** The stretches of all faults, by when they begin. What would begin after the phase is left out, what would outlast it ends with it. */

@@ -4,6 +4,7 @@
 import { EventEmitter } from 'node:events'
 import * as real from 'node:net'
 import { addAbortSignal, Duplex } from 'node:stream'
+import type { PacketFault } from '../../experiments/real/faults/machine.ts'
 import { chargePacket } from '../costs.ts'
 import { systemError } from '../files.ts'
 import { currentLife, currentScheduler, type Life, perWorld, type ScheduledEvent } from '../scheduler.ts'
@@ -36,6 +37,26 @@ class Ports {
 }
 
 const ports = perWorld(() => new Ports())
+
+const packetFaults = perWorld(() => new Map<PacketFault, readonly string[]>())
+
+/** Gives a fault to all packets to or from these parties. Returns what ends it. */
+export function disturbPackets(parties: readonly string[], fault: PacketFault): () => void {
+  packetFaults().set(fault, parties)
+  return () => packetFaults().delete(fault)
+}
+
+/** Draws by how many milliseconds faults delay a packet between these two; undefined if they lose it. */
+function drawLateMs(ends: readonly (Life | undefined)[]): number | undefined {
+  const { random } = currentScheduler()!
+  let ms = 0
+  for (const [{ lostShare, lateMs }, parties] of packetFaults()) {
+    if (!ends.some(end => end && parties.includes(end.party.name))) continue
+    if (random.chance(lostShare)) return undefined
+    ms += random.below(lateMs + 1)
+  }
+  return ms
+}
 
 const packetMs = (): number => {
   const { random } = currentScheduler()!
@@ -120,9 +141,12 @@ export class Socket extends Duplex {
     const peer = this.#peer
     if (!scheduler || !peer) return
     if (packet !== 'reset') this.#life?.step()
-    this.#lastArrival = Math.max(scheduler.now + packetMs(), this.#lastArrival)
-    if (typeof packet !== 'string') peer.#heldBytes += packet.length
-    scheduler.after(this.#lastArrival - scheduler.now, peer.#life, () => peer.#arrive(packet))
+    const lateMs = drawLateMs([this.#life, peer.#life])
+    const arriving = lateMs === undefined ? 'reset' : packet
+    if (lateMs === undefined) scheduler.after(packetMs(), this.#life, () => this.#arrive('reset'))
+    this.#lastArrival = Math.max(scheduler.now + packetMs() + (lateMs ?? 0), this.#lastArrival)
+    if (typeof arriving !== 'string') peer.#heldBytes += arriving.length
+    scheduler.after(this.#lastArrival - scheduler.now, peer.#life, () => peer.#arrive(arriving))
     if (packet !== 'reset') this.#life?.sent()
   }
 

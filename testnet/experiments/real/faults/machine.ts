@@ -8,3 +8,16 @@ export function endBetweenSteps(_pid: number, _steps: number): void {
 
 /** Throws `Skipped` unless a process can be given less memory or fewer descriptors. */
 export function needLimits(): void {}
+
+/** What happens to each packet of a process. */
+export interface PacketFault {
+  /** Probability that it is lost, and its connection with it. */
+  readonly lostShare: number
+  /** It is late by up to so many milliseconds. */
+  readonly lateMs: number
+}
+
+/** Gives a fault to the processes whose folders these are, relative to the network's. Returns what ends it. Throws `Skipped`. */
+export function disturbPackets(_folders: readonly string[], _fault: PacketFault): () => void {
+  throw new Skipped('only a simulation stands between all processes')
+}

@@ -1,8 +1,9 @@
-// Faults that parties make: floods of records, garbage, requests and connections, and a certificate that is revoked in mid-load.
+// Faults that parties make: floods of records, garbage, requests and connections, and certificates that change in mid-load.
 
 import * as fs from 'node:fs'
 import * as net from 'node:net'
-import { renew as renewCertificate, revoke as revokeCertificate } from '../../../../cli/authority/authority.ts'
+import * as path from 'node:path'
+import * as authority from '../../../../cli/authority/authority.ts'
 import { exchange } from '../../../../cli/shared/exchange.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { assert, MupibError } from '../../../../proto/errors.ts'
@@ -166,7 +167,7 @@ export const flood: Begin<'flood'> = async (context, action) => {
 
 const authorityLimitMs = 60_000
 
-type Asking = Parameters<typeof revokeCertificate>[0]
+type Asking = Parameters<typeof authority.revoke>[0]
 
 /** Has the authority decide something. Without a quorum it takes until there is one again: no fault waits for that. */
 function decide(
@@ -184,7 +185,7 @@ function decide(
 
 export const revoke: Begin<'revoke'> = async (context, { member }) => {
   decide(context, `the revocation of ${member}`, async asking => {
-    const { height } = await revokeCertificate(asking, member, 'experiment')
+    const { height } = await authority.revoke(asking, member, 'experiment')
     context.field.revoked.add(member)
     return `the certificate of ${member} is revoked at height ${height}`
   })
@@ -194,11 +195,28 @@ export const revoke: Begin<'revoke'> = async (context, { member }) => {
 export const renew: Begin<'renew'> = async (context, { member }) => {
   const { field } = context
   decide(context, `the renewal of ${member}`, async asking => {
-    const { file, height } = await renewCertificate(asking, member, { days: 30 })
+    const { file, height } = await authority.renew(asking, member, { days: 30 })
     fs.copyFileSync(file, field.actor(member).certificateFile)
     field.revoked.delete(member)
     await field.restart(member)
     return `${member} has had another certificate since height ${height}`
   })
   return { nodes: [member], text: `certificate of ${member} renewed`, end: nothingToEnd }
+}
+
+export const admit: Begin<'admit'> = async (context, { member }) => {
+  const { field, network, random } = context
+  decide(context, `the admission of ${member}`, async asking => {
+    const { kind, folder } = field.actor(member)
+    const out = path.join(folder, `new-${random.word()}`)
+    await authority.issue(asking, member, { role: kind === 'bank' ? kind : 'auditor', out, days: 30 })
+    const worth = kind === 'bank' ? { tokenValue: String(network.tokenValue) } : {}
+    const { height } = await authority.admit(asking, path.join(out, 'certificate.pem'), worth)
+    await field.stop(member)
+    for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
+    field.revoked.delete(member)
+    await field.restart(member)
+    return `${member} has had another key since height ${height}`
+  })
+  return { nodes: [member], text: `${member} admitted with a new key`, end: nothingToEnd }
 }

@@ -1,12 +1,13 @@
-// Faults of processes: killed, stopped where they stand, restarted, slowed down, short of memory or descriptors.
+// Faults of processes: killed, stopped where they stand, restarted, slowed down, badly connected, short of memory or descriptors.
 import { execFile } from 'node:child_process'
+import * as path from 'node:path'
 import { promisify } from 'node:util'
 import { pauseActor, resumeActor } from '../../../network/control.ts'
 import { processesUntil } from '../../../network/process-table.ts'
 import type { Launch } from '../../../network/start-process.ts'
 import { pause as pauseFor } from '../../../shared/waiting.ts'
 import { type Begin, type Begun, type FaultContext, forAll, named, nothingToEnd } from './fault.ts'
-import { endBetweenSteps, needLimits } from './machine.ts'
+import { disturbPackets, endBetweenSteps, needLimits, type PacketFault } from './machine.ts'
 
 const run = promisify(execFile)
 
@@ -85,6 +86,24 @@ export const slowCpu: Begin<'slowCpu'> = async ({ field, signal }, action) => {
     },
   }
 }
+
+async function disturbed(
+  { field }: FaultContext,
+  targets: readonly string[],
+  fault: PacketFault,
+  what: string,
+): Promise<Begun> {
+  const nodes = await field.resolve(targets)
+  const folders = nodes.map(name => path.relative(field.files.dir, field.actor(name).folder))
+  const end = disturbPackets(folders, fault)
+  return { nodes, text: `packets of ${named(nodes)} ${what}`, end: async () => end() }
+}
+
+export const lostCalls: Begin<'lostCalls'> = (context, { nodes, rate }) =>
+  disturbed(context, nodes, { lostShare: rate, lateMs: 0 }, `break their connection, ${rate * 100} % of them`)
+
+export const slowCalls: Begin<'slowCalls'> = (context, { nodes, by }) =>
+  disturbed(context, nodes, { lostShare: 0, lateMs: by }, `are up to ${by} ms late`)
 
 /** Starts processes in another way until the fault ends. */
 async function launched(
