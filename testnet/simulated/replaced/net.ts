@@ -90,6 +90,8 @@ export class Socket extends Duplex {
   #heldBytes = 0
   #isWanted = false
   #isReset = false
+  /** The peer has been told that this end is closed. */
+  #isGone = false
   /** Goes on writing when the peer has room again. */
   #onRoom: (() => void) | undefined
   #usedAt = 0
@@ -100,7 +102,7 @@ export class Socket extends Duplex {
     this.#life = life
     this.ref()
     life?.onEnd(() => {
-      if (!this.destroyed) this.#send('reset')
+      if (!this.#isGone) this.#transmit('reset')
     })
   }
 
@@ -136,18 +138,25 @@ export class Socket extends Duplex {
     return this
   }
 
+  /** The code of a process that was killed runs on to the end of its event, but nothing leaves any more. */
   #send(packet: Packet): void {
+    if (!currentScheduler() || !this.#peer) return
+    if (packet !== 'reset') this.#life?.step()
+    if (this.#life?.isAlive === false) return
+    this.#transmit(packet)
+    if (packet !== 'reset') this.#life?.sent()
+  }
+
+  #transmit(packet: Packet): void {
     const scheduler = currentScheduler()
     const peer = this.#peer
     if (!scheduler || !peer) return
-    if (packet !== 'reset') this.#life?.step()
     const lateMs = drawLateMs([this.#life, peer.#life])
     const arriving = lateMs === undefined ? 'reset' : packet
     if (lateMs === undefined) scheduler.after(packetMs(), this.#life, () => this.#arrive('reset'))
     this.#lastArrival = Math.max(scheduler.now + packetMs() + (lateMs ?? 0), this.#lastArrival)
     if (typeof arriving !== 'string') peer.#heldBytes += arriving.length
     scheduler.after(this.#lastArrival - scheduler.now, peer.#life, () => peer.#arrive(arriving))
-    if (packet !== 'reset') this.#life?.sent()
   }
 
   #arrive(packet: Packet): void {
@@ -216,6 +225,7 @@ export class Socket extends Duplex {
     // the peer of a socket that was closed in good order sees no more than the end
     const isOver = this.writableFinished && !this.#isReset && this.#held.length === 0
     if (!isOver) this.#send(this.#isReset || this.#held.length > 0 || error ? 'reset' : 'end')
+    this.#isGone = this.#life?.isAlive !== false
     done(error)
   }
 
