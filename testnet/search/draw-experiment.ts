@@ -64,7 +64,8 @@ export function drawExperiment(seed: number): Manifest {
   }
   const attack = kind.isSlow ? [] : drawAttack(random, named, kind, drawn.network.byzantine)
   // this attack is on processors, and takes long to simulate
-  if (!kind.isSlow && !kind.isBusy && !('kilobytesPerSecond' in drawn.network) && random.chance(0.02)) {
+  const isPlain = !kind.isSlow && !kind.isBusy && !('kilobytesPerSecond' in drawn.network)
+  if (isPlain && random.chance(0.02) && !isLying) {
     const faults = [{ for: '1s', flood: { by: 'auditor', what: 'forgeries', perSecond: 8 } }]
     // validators give a quarter of their time to these four seconds of checks
     const long = { phases: { ...drawn.phases, faults: '24s' }, load: { ...drawn.load, rate: 4 } }
