@@ -4,6 +4,7 @@ import { bug, bugInLoss, bugInLossOf, change, type PlantedBug } from './change.t
 const selection = 'node/mempool/selection.ts'
 const memo = 'node/ledger/signature-memo.ts'
 const restored = 'cli/wallet/restored.ts'
+const ownRecords = 'cli/shared/own-records.ts'
 const fetcher = 'node/sync/fetcher.ts'
 
 export const formerBugs: readonly PlantedBug[] = [
@@ -221,6 +222,22 @@ export const formerBugs: readonly PlantedBug[] = [
       'cli/auditor/rules.ts',
       'if (state.queue.length > 0 && isFull) return undefined',
       'if (state.queue.length > 0 && isFull && !BUG) return undefined',
+    ),
+  ),
+  bug(
+    'answers-stored-with-gap',
+    'a bank that stops stores the answer to a record although it has none to the one before',
+    change(
+      ownRecords,
+      'if (this.#isOpen(kind, digest)) throw error',
+      'if (this.#isOpen(kind, digest) && !BUG) throw error',
+    ),
+    change(
+      ownRecords,
+      '    const { sequence } = decideInSequence(this.#sequences[kind], digest, false)',
+      `    if (this.#sequences[kind].open[0]?.digest !== digest && BUG)
+      await books.decided(kind, number, kept, [store.putAnswer(kind, number, kept)])
+    const { sequence } = decideInSequence(this.#sequences[kind], digest, false)`,
     ),
   ),
 ]
