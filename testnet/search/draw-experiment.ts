@@ -168,7 +168,7 @@ function drawFaults(random: Random, named: Named, heavy: readonly string[]): obj
   return faults
 }
 
-/** Calls of a party are lost or slow, or a member gets a new key. */
+/** Calls of a party are lost or slow, a member gets a new key, or a party is stopped in the middle of its work. */
 function drawPartyFaults(random: Random, { parties, services, faultsMs }: Named): object[] {
   if (random.chance(0.6)) return []
   const at = asText(random.below(faultsMs >> 1))
@@ -178,6 +178,7 @@ function drawPartyFaults(random: Random, { parties, services, faultsMs }: Named)
       { at, lostCalls: { nodes, rate: random.pick([0.02, 0.1]) } },
       { at, for: '1s', lostCalls: { nodes, rate: random.pick([0.3, 1]) } },
       { at, slowCalls: { nodes, by: random.pick(['50ms', '400ms', '2s']) } },
+      { at, every: random.pick(['300ms', '700ms']), restart: { nodes } },
       { at, admit: { member: random.pick(services) } },
     ]),
   ]
