@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import { connect, Server } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { systemRandom } from '../../node/p2p/backoff.ts'
+import { currentScheduler } from './scheduler.ts'
 
 export { Scheduler } from './scheduler.ts'
 
@@ -54,4 +55,21 @@ export function giveUpDialling(onClose: () => void): void {
   const dialling = new AbortController()
   connect({ port: 8080, signal: dialling.signal }).on('close', onClose)
   dialling.abort()
+}
+
+/** Leaves connections to a server idle, and reports them by number as they close. Then the server closes, or dies. */
+export function endIdleServer(count: number, how: 'close' | 'die', onClose: (connection: number) => void): void {
+  const at = { port: 8080 }
+  const scheduler = currentScheduler()!
+  const life = scheduler.party('server').start()
+  scheduler.after(0, life, () => {
+    const server = createServer({}, (_, response) => response.end()).listen(at)
+    setTimeout(() => (how === 'close' ? server.close() : life.end()), 500)
+  })
+  for (let connection = 0; connection < count; connection++)
+    setTimeout(() => {
+      const socket = connect(at).on('error', () => {})
+      socket.on('close', () => onClose(connection)).resume()
+      socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n')
+    }, 10 + connection)
 }

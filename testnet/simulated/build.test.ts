@@ -47,6 +47,14 @@ describe('the simulated build', () => {
     expect(onClose).toHaveBeenCalledOnce()
   })
 
+  it.for(['close', 'die'] as const)('ends all idle connections in one order if a server should %s', async how => {
+    const [first, second]: [number[], number[]] = [[], []]
+    for (const closed of [first, second])
+      await inWorld(({ endIdleServer }) => endIdleServer(40, how, n => closed.push(n)))
+    expect(first).toHaveLength(40)
+    expect(second).toEqual(first)
+  })
+
   it('plants bugs, and refuses those that do not fit', async () => {
     const file = 'node/p2p/backoff.ts'
     const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: '7' }]
