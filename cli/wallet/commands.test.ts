@@ -151,4 +151,8 @@ it('a user buys from a vendor at the command line, with processes that come and 
   })
   const kinds = history.output.split('\n').map(line => line.trim().split(/ {2,}/)[2])
   expect(kinds.slice(0, 5)).toEqual(['kind', 'return', 'payment', 'payment', 'withdrawal'])
+  expect(json(await run('user', 'return', '--unchecked', '--dir', copy))).toMatchObject({
+    returns: [{ refunded: 4 }],
+    balance: { unchecked: 0 },
+  })
 })
