@@ -1,5 +1,6 @@
 // Opens a validator's store and restores its state: the final tip, checked against its certificate, and the journal
 // above it.
+
 import type { Restored } from '../consensus/types.ts'
 import { genesisBlock, outcomeOf } from '../proto/chain.ts'
 import { MupibError } from '../proto/errors.ts'
@@ -11,6 +12,7 @@ import { EvidenceKeeper } from './replica/evidence.ts'
 import { genesisState } from './replica/executor.ts'
 import { Journal, mayRejoin } from './replica/journal.ts'
 import { SignatureVerifier } from './replica/signatures.ts'
+import { abandon } from './shut-down.ts'
 import type { Database } from './storage/database.ts'
 import { openLevelDatabase } from './storage/level-database.ts'
 
@@ -36,8 +38,7 @@ export async function openHome(location: string, genesis: Genesis): Promise<Home
   try {
     return await readHome(database, genesis, network)
   } catch (error) {
-    await database.close()
-    throw error
+    return abandon(error, database)
   }
 }
 

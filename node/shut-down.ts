@@ -15,3 +15,12 @@ export async function shutDown(...steps: readonly (() => unknown)[]): Promise<vo
   }
   if (errors.length > 0) throw errors[0]
 }
+
+/** Closes what a failed start has opened so far, as `shutDown` does, and throws why the start failed. */
+export async function abandon(
+  failure: unknown,
+  ...parts: readonly ({ close(): unknown } | undefined)[]
+): Promise<never> {
+  await shutDown(...parts.map(part => () => part?.close())).catch(() => {})
+  throw failure
+}

@@ -26,7 +26,7 @@ import { Status } from './monitoring/status.ts'
 import type { Commit } from './replica/executor.ts'
 import type { InjectedMachineFor } from './replica/fault-injection.ts'
 import { Replica } from './replica/replica.ts'
-import { shutDown } from './shut-down.ts'
+import { abandon, shutDown } from './shut-down.ts'
 import { createTransport, type Transport } from './transport.ts'
 
 /** A running validator. */
@@ -60,9 +60,7 @@ export async function startValidator(configFile: string, injectedFor?: InjectedM
     await validator.start()
     return validator
   } catch (error) {
-    // Throw the startup error, not a cleanup error.
-    await (validator ? validator.stop() : home.database.close()).catch(() => {})
-    throw error
+    return abandon(error, validator ? { close: () => validator?.stop() } : home.database)
   }
 }
 

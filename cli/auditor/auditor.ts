@@ -3,7 +3,7 @@
 
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
-import { shutDown } from '../../node/shut-down.ts'
+import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
@@ -106,12 +106,7 @@ export class Auditor {
       await auditor.#resume(recover)
       return auditor
     } catch (error) {
-      if (auditor) await auditor.close()
-      else {
-        await client?.close()
-        await context.store.close()
-      }
-      throw error
+      return abandon(error, ...(auditor ? [auditor] : [client, context.store]))
     }
   }
 
@@ -213,8 +208,7 @@ async function openParts(context: Context, client: LedgerClient, database: Datab
     return { members, follower, ...(await openOnLedger(context, client)) }
   } catch (error) {
     // whatever follows the ledger ends before its client
-    await follower.close()
-    throw error
+    return abandon(error, follower)
   }
 }
 

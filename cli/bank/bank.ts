@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
-import { shutDown } from '../../node/shut-down.ts'
+import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
@@ -164,13 +164,14 @@ export class Bank {
     const book = await MemberBook.open(home.members, database)
     let client: LedgerClient | undefined
     let follower: MemberFollower | undefined
+    let bank: Bank | undefined
     try {
       const { genesis, seed, peersFile, fingerprint } = home
       client = await connectLedger({ genesis, seed, peersFile, fingerprint, log })
       const failed = (error: unknown): void => log({ kind: 'members', error: String(error) })
       follower = await MemberFollower.open(client, book, failed, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences(bankSequences)
-      const bank = new Bank(context, { client, book, follower }, sequences, options)
+      bank = new Bank(context, { client, book, follower }, sequences, options)
       await context.write([context.accounts.putStart(bank.#startedAt)])
       if (!recover) await checkRecovered(context)
       await bank.#records.resume(recover)
@@ -184,10 +185,7 @@ export class Bank {
       await bank.#expiry.arm()
       return bank
     } catch (error) {
-      await follower?.close()
-      await client?.close()
-      await context.close()
-      throw error
+      return abandon(error, ...(bank ? [bank] : [follower, client, context]))
     }
   }
 

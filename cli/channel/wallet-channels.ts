@@ -1,5 +1,6 @@
 // A user's channels: opened at the bank, paid from over a stream to the vendor, closed on the ledger. They are stored
 // in the wallet's folder `channels`, separate from its tokens.
+import { abandon } from '../../node/shut-down.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import {
   type ChannelTerms,
@@ -96,8 +97,7 @@ export class WalletChannels {
       const news = await MemberNews.open({ home, database: store.database, bank, auditors: [auditor] })
       return new WalletChannels(home, store, news, ending)
     } catch (error) {
-      await store.close()
-      throw error
+      return abandon(error, store)
     }
   }
 

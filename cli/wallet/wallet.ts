@@ -3,6 +3,7 @@
 // of the commands, so nothing here prints.
 import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
+import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
@@ -103,9 +104,7 @@ export class Wallet {
       news = await MemberNews.open({ home, database: opened, bank, auditors: [auditor] })
       return new Wallet(home, await WalletBook.open(store), news)
     } catch (error) {
-      await news?.close()
-      await store.close()
-      throw error
+      return abandon(error, news, store)
     }
   }
 
@@ -436,7 +435,9 @@ export class Wallet {
   async close(): Promise<void> {
     this.#ending.abort()
     await Promise.allSettled([...this.#busy.values()])
-    await this.#news.close()
-    await this.book.store.close()
+    await shutDown(
+      () => this.#news.close(),
+      () => this.book.store.close(),
+    )
   }
 }

@@ -1,5 +1,6 @@
 // How banks, auditors and the authority reach the ledger: sessions with all validators. The client believes only what
 // is proved or what f+1 validators say.
+
 import { faultsTolerated, quorumOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash, memberByPeerId, validatorIndexOf, validatorKeys } from '../../proto/genesis.ts'
@@ -13,6 +14,7 @@ import { type AddressBook, openAddressBook } from '../address-book.ts'
 import { createSignatureCheck } from '../checked-signatures.ts'
 import { systemRandom } from '../p2p/backoff.ts'
 import { createHost, type Host } from '../p2p/host.ts'
+import { abandon } from '../shut-down.ts'
 import { Following, stoppedError } from './following.ts'
 import { HeadQuestion, HeightQuestion, RecordQuestion } from './questions.ts'
 import { RecordBytesQuestion } from './record-bytes.ts'
@@ -331,7 +333,6 @@ export async function connectLedger(options: ConnectOptions): Promise<LedgerClie
   try {
     return new Client(host, options, network, key)
   } catch (error) {
-    await host.stop()
-    throw error
+    return abandon(error, { close: () => host.stop() })
   }
 }

@@ -7,6 +7,7 @@ import { resolve } from 'node:path'
 import { Level } from 'level'
 import { bytesEqual, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { abandon } from '../shut-down.ts'
 import { batchMarker, verifyBatchRing } from './batch-ring.ts'
 import {
   checksumBytes,
@@ -180,9 +181,7 @@ async function openStore(location: string, options: OpenOptions, onClose: () => 
     if (logged) await values.open(new Reader(logged).u64(), bytesVerified)
     return store
   } catch (error) {
-    await values.close()
-    await level.close()
-    throw toStoreError(error, location, 'store_corrupt')
+    return abandon(toStoreError(error, location, 'store_corrupt'), values, level)
   }
 }
 
