@@ -192,8 +192,12 @@ export class Field {
     return this.exclusive(name, () => (this.isRunning(name) ? Promise.resolve(undefined) : this.#start(name)))
   }
 
-  restart(name: string): Promise<MupibError | undefined> {
-    return this.exclusive(name, () => this.#start(name))
+  /** Stops a process and starts it again. No other fault starts it during `meanwhile`, which may change its files. */
+  restart(name: string, meanwhile?: () => unknown): Promise<MupibError | undefined> {
+    return this.exclusive(name, async () => {
+      if (meanwhile) await this.#stop(name).then(meanwhile)
+      return this.#start(name)
+    })
   }
 
   async #start(name: string): Promise<MupibError | undefined> {

@@ -27,9 +27,7 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
       return
     }
     progress(`${name} refuses its store: it gets an empty one`)
-    await field.stop(name)
-    field.wipe(name)
-    await field.start(name)
+    await field.restart(name, () => field.wipe(name))
   }
   if (lost.has(name)) return
   const state = await field.untilState(name, ['voting', 'suspended', 'halted'], votingLimitMs)
@@ -48,8 +46,11 @@ async function recover({ field, progress }: FaultContext, name: string): Promise
 }
 
 async function rejoin({ field, progress, lost }: FaultContext, name: string): Promise<void> {
-  await field.stop(name)
-  const problem = (await field.allowRejoin(name)) ?? (await field.start(name))?.message
+  let problem: string | undefined
+  const refusal = await field.restart(name, async () => {
+    problem = await field.allowRejoin(name)
+  })
+  problem ??= refusal?.message
   if (problem === undefined) {
     // with a quorum up it votes once a block is final beyond its old votes: only then the next store may be lost
     await field.untilState(name, ['voting', 'halted'], votingLimitMs)

@@ -212,10 +212,10 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
     await authority.issue(asking, member, { role: kind === 'bank' ? kind : 'auditor', out, days: 30 })
     const worth = kind === 'bank' ? { tokenValue: String(network.tokenValue) } : {}
     const { height } = await authority.admit(asking, path.join(out, 'certificate.pem'), worth)
-    await field.stop(member)
-    for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
     field.revoked.delete(member)
-    await field.restart(member)
+    await field.restart(member, () => {
+      for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
+    })
     return `${member} has had another key since height ${height}`
   })
   return { nodes: [member], text: `${member} admitted with a new key`, end: nothingToEnd }

@@ -84,9 +84,10 @@ async function damaged(
   const texts: string[] = []
   const started = new Map<string, Damage>()
   for (const name of nodes) {
-    await field.stop(name)
-    const damage = work(field.storeOf(name))
-    const refusal = await field.start(name)
+    let damage: Damage | undefined
+    const refusal = await field.restart(name, () => {
+      damage = work(field.storeOf(name))
+    })
     texts.push(damage ? `${name}: ${damage.text}` : `${nothingDamaged} ${name}`)
     if (damage && refusal) note(context, name, damage, 'at start', refusal.message)
     else if (damage) started.set(name, damage)
@@ -113,14 +114,13 @@ async function findOut(context: FaultContext, name: string, damage: Damage): Pro
     note(context, name, damage, 'on read', problem)
     return
   }
-  await field.stop(name)
-  const { check, content } = await readStore(field.actor(name), text => recorder.see({ type: 'bug', node: name, text }))
-  if (check === 'sound') {
-    note(context, name, damage, 'harmless', 'the whole store is sound')
-    return
-  }
-  note(context, name, damage, 'by check', content)
-  field.wipe(name)
+  await field.restart(name, async () => {
+    const onBug = (text: string): void => recorder.see({ type: 'bug', node: name, text })
+    const { check, content } = await readStore(field.actor(name), onBug)
+    if (check === 'sound') return note(context, name, damage, 'harmless', 'the whole store is sound')
+    note(context, name, damage, 'by check', content)
+    field.wipe(name)
+  })
 }
 
 /** Flips a bit in each store; whoever finds it gets an empty store when the fault ends. */
@@ -141,9 +141,8 @@ export const tornTail: Begin<'tornTail'> = async (context, action) => {
   return damaged(context, nodes, store => tearTail(store, context.random))
 }
 
-/** Stops a process. For a validator, returns a view beyond which it cannot have voted. */
-async function stopInView({ field }: FaultContext, name: string): Promise<number | undefined> {
-  await field.stop(name)
+/** For a stopped validator, returns a view beyond which it cannot have voted. */
+async function lastViewOf({ field }: FaultContext, name: string): Promise<number | undefined> {
   if (!field.validators.includes(name)) return undefined
   // it may have been the first to enter the next one
   return ((await field.farthest())?.view ?? Number.MAX_SAFE_INTEGER - 1) + 1
@@ -152,22 +151,23 @@ async function stopInView({ field }: FaultContext, name: string): Promise<number
 /** Copies the store of a process, which is stopped for it. */
 export async function takeSnapshot(context: FaultContext, folder: string, name: string): Promise<void> {
   const { field, snapshots } = context
-  const view = await stopInView(context, name)
-  const copy = path.join(folder, name)
-  fs.cpSync(field.storeOf(name), copy, { recursive: true, filter: source => path.basename(source) !== 'lost+found' })
-  snapshots.set(name, { copy, view })
-  await field.start(name)
+  await field.restart(name, async () => {
+    const copy = path.join(folder, name)
+    fs.cpSync(field.storeOf(name), copy, { recursive: true, filter: source => path.basename(source) !== 'lost+found' })
+    snapshots.set(name, { copy, view: await lastViewOf(context, name) })
+  })
 }
 
 /** Starts a process with an empty store, or an old one; afterwards it rejoins, or is left as it is. */
 async function replaced(context: FaultContext, name: string, rejoin: boolean, old?: Snapshot): Promise<void> {
   const { field, lost, recorder } = context
-  const lastView = await stopInView(context, name)
-  field.wipe(name)
-  if (old) fs.cpSync(old.copy, field.storeOf(name), { recursive: true })
-  if (lastView !== undefined) recorder.see({ type: 'replaced', node: name, keptView: old?.view ?? 0, lastView })
-  if (!rejoin || field.files.vendors.some(till => till.name === name)) lost.add(name)
-  await field.start(name)
+  await field.restart(name, async () => {
+    const lastView = await lastViewOf(context, name)
+    field.wipe(name)
+    if (old) fs.cpSync(old.copy, field.storeOf(name), { recursive: true })
+    if (lastView !== undefined) recorder.see({ type: 'replaced', node: name, keptView: old?.view ?? 0, lastView })
+    if (!rejoin || field.files.vendors.some(till => till.name === name)) lost.add(name)
+  })
 }
 
 export const wipe: Begin<'wipe'> = async (context, action) => {
