@@ -1,5 +1,5 @@
 // I9: once all faults are over, with a quorum up, a new record is final everywhere within the time of (faulty leaders in a row + 2) views. A view
-// may take the longest timeout that a validator had then (rule 10). The allowance on top is for what takes time without being anybody's fault.
+// may take the longest timeout that the faults have left a validator with (rule 10). The allowance on top is for what takes time without being anybody's fault.
 import { faultsTolerated } from '../../../proto/chain.ts'
 import type { Scenario } from './scenario.ts'
 
@@ -44,4 +44,31 @@ export function boundOf(scenario: Scenario, timeoutsMs: readonly number[]): numb
   for (; grownMs < 3 * hopMs; grownMs *= 2) learningMs += (faultsTolerated(validators) + 2) * (grownMs + 3 * hopMs)
   const views = faultyInRow(faultyLeaders(scenario), validators) + 2
   return Math.ceil(learningMs + views * Math.max(grownMs, ...timeoutsMs) + network.redialMs + 12 * hopMs + allowanceMs)
+}
+
+interface Paced {
+  readonly view: number
+  readonly viewTimeoutMs: number
+}
+
+/** The timeouts that faults leave behind. A validator goes by its last n views (rule 10b), so a view that faults stalled counts for that long. */
+export class HealingTimeouts {
+  /** Of each validator, in milliseconds. */
+  readonly ms: number[]
+  readonly #validators: readonly Paced[]
+  /** The last view whose timeout can be due to the faults. */
+  readonly #lastView: number
+
+  constructor(validators: readonly Paced[], n: number) {
+    this.#validators = validators
+    this.#lastView = Math.max(...validators.map(({ view }) => view)) + n
+    this.ms = validators.map(({ viewTimeoutMs }) => viewTimeoutMs)
+  }
+
+  /** Call this after each event. */
+  follow(): void {
+    this.#validators.forEach(({ view, viewTimeoutMs }, at) => {
+      if (view <= this.#lastView) this.ms[at] = Math.max(this.ms[at]!, viewTimeoutMs)
+    })
+  }
 }

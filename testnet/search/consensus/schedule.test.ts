@@ -30,6 +30,10 @@ describe('no schedule breaks a rule', () => {
     expect(await broken(seedsFrom(1, 3), { adversary })).toEqual([])
   })
 
+  test('in which timeouts grow just after the faults, because of them', async () => {
+    expect(await broken([25_508, 52_451])).toEqual([])
+  })
+
   test('with f twins', async () => {
     // a prime step leaves no view out
     const cases = seedsFrom(0, 8).map(index => 8_191 * index)

@@ -12,7 +12,7 @@ import { injectedOf } from '../../network/byzantine/injected.ts'
 import { Scheduler } from '../../simulated/scheduler.ts'
 import { FaultInjector } from './faults.ts'
 import { Links } from './links.ts'
-import { boundOf } from './liveness.ts'
+import { boundOf, HealingTimeouts } from './liveness.ts'
 import { Bank, banks, genesisOf } from './network.ts'
 import type { Scenario } from './scenario.ts'
 import { Validator, viewOf, type World } from './validator.ts'
@@ -185,10 +185,8 @@ class Schedule implements World {
     const sound = this.validators.filter(
       one => this.isHonest(one) && !deadAtEnd.includes(one.index) && wrongFrom[one.index] === undefined,
     )
-    const boundMs = boundOf(
-      this.#scenario,
-      sound.map(({ viewTimeoutMs }) => viewTimeoutMs),
-    )
+    const timeouts = new HealingTimeouts(sound, validators)
+    let boundMs = boundOf(this.#scenario, timeouts.ms)
     const probe = records.pop()!
     this.scheduler.after(0, undefined, () => void this.#faults.endAll())
     this.scheduler.after(100, undefined, () => {
@@ -197,8 +195,14 @@ class Schedule implements World {
     })
     const isSound = (one: Validator): boolean =>
       one.hasDecided(probe.digest) && (one.signing === 'may' || this.#faults.mayStaySuspended(one))
-    const isOver = (): boolean => this.#violations.length > 0 || sound.every(isSound)
-    const end = await this.scheduler.run({ until: now + boundMs, isDone: isOver, eventsMax })
+    const isOver = (): boolean => {
+      timeouts.follow()
+      return this.#violations.length > 0 || sound.every(isSound)
+    }
+    const runToBound = () => this.scheduler.run({ until: now + boundMs, isDone: isOver, eventsMax })
+    let end = await runToBound()
+    boundMs = Math.max(boundMs, boundOf(this.#scenario, timeouts.ms))
+    if (end === 'time') end = await runToBound()
     if (end === 'done') return { recoveryMs: Math.round(this.scheduler.now - now), boundMs }
     const where = sound.map(
       one =>
