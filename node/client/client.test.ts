@@ -130,6 +130,23 @@ describe('submit', () => {
     await expect(client.submit(publication(net, 2))).rejects.toMatchObject({ code: 'bad_signature' })
   })
 
+  it.for(['certificate_dead', 'unknown_signer'] as const)(
+    'is not refused by a validator that is behind and a liar that says %s',
+    async lie => {
+      const { net, client } = await setUp()
+      const refusing = new Set(net.validators.slice(0, 2))
+      for (const [at, validator] of net.validators.entries())
+        validator.script = (frame, reply) => {
+          if (frame.type !== 'submit') return false
+          if (at >= 2) return refusing.size > 0
+          reply({ type: 'error', code: at === 0 ? 'unknown_signer' : lie, message: 'no', hint: undefined })
+          refusing.delete(validator)
+          return true
+        }
+      expect((await client.submit(publication(net))).verdict.refusal).toBeUndefined()
+    },
+  )
+
   it('tries again if a refusal may pass', async () => {
     const { net, client } = await setUp()
     const refusals = new Map(net.validators.map(validator => [validator.name, 2]))

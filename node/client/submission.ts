@@ -76,8 +76,7 @@ export class Submission extends Question<VerifiedAnswer> {
       this.retries.later(link, retryAfterMs)
     } else {
       this.#refusals.set(link.index, error)
-      // a single liar cannot refuse a record
-      if (this.#refusals.size > this.context.faults) {
+      if (this.#isConfirmed(error)) {
         this.context.settle(this)
         this.stop(error)
         return
@@ -87,6 +86,16 @@ export class Submission extends Question<VerifiedAnswer> {
       const other = this.retries.ready().find(candidate => candidate !== link && !this.#refusals.has(candidate.index))
       if (other) this.#ask(other)
     }
+  }
+
+  /**
+   * Callers act on the code of a refusal, so it takes f+1 with the same one: otherwise a liar could choose it. A
+   * validator that is behind does not know a new certificate yet, so that refusal takes a quorum.
+   */
+  #isConfirmed({ code }: MupibError): boolean {
+    const { faults, quorum } = this.context
+    const alike = [...this.#refusals.values()].filter(refusal => refusal.code === code)
+    return alike.length >= (code === 'unknown_signer' ? quorum : faults + 1)
   }
 
   override down(link: ValidatorLink): void {
