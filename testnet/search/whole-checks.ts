@@ -140,11 +140,12 @@ const allFinished: Checker = run => {
   const isLost = [...harmed].some(name => name.startsWith('auditor'))
   let isAllTold = true
   let pledged = 0
-  for (const { user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
-    if (isLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
+  for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
+    const mayBeLost = at - latencyMs <= (phaseAt(run, 'healed') ?? 0)
+    if (isLost && mayBeLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
     if (outcome !== 'unknown') continue
     // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
-    if (reason === noReceipt && harmed.has(vendor)) continue
+    if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue
     isAllTold = false
     if (honest.has(user) && !isLost)
       inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)

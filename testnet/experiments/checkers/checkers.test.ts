@@ -208,6 +208,11 @@ const spoiled: readonly (readonly [InvariantId, string, Spoil])[] = [
     'a wiped node that votes as if nothing were',
     history => add(19_500, vote('v1', 999, 'notarize'))(add(19_400, wipe)(history)),
   ],
+  [
+    'I7',
+    'a wiped node that says it may vote',
+    history => add(19_500, { type: 'life', node: 'v1', state: 'votes', code: undefined })(add(19_400, wipe)(history)),
+  ],
   ['I8', 'a signer with another role', change('record', isRecord, () => ({ role: 'vendor' }))],
   ['I8', 'a signer whose right had ended', change('record', isRecord, ({ height }) => ({ revokedAt: height - 1 }))],
   [

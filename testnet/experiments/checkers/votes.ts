@@ -1,5 +1,6 @@
 // I7: no honest key signs two conflicting votes, power loss included: no two different Notarize in one view, as others hold them, and nothing of which
 // validators keep evidence (rule 9). A node whose store was wiped or replaced by an old one is suspended before it votes anew (rule 8c).
+// A vote that it may have signed before the loss is held against its other votes only; the search of consensus sees each vote as it leaves.
 import type { Checker } from '../history.ts'
 import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry } from './inquiry.ts'
 
@@ -47,6 +48,9 @@ export const votesOnce: Checker = run => {
       const signer = signers.get(event.node)
       // a store that lacks no vote has nothing to contradict
       if (signer && signer.view > event.keptView) signer.replacedAfter = event.lastView
+    } else if (event.type === 'life' && event.state === 'votes') {
+      if (signers.get(event.node)?.replacedAfter !== undefined)
+        inquiry.broken(`${event.node} may vote with a store that lacks votes, without having been suspended`)
     } else if (event.type === 'life' && (event.state === 'suspended' || event.state === 'refuses')) {
       const signer = signers.get(event.node)
       if (signer) signer.replacedAfter = undefined
