@@ -18,6 +18,11 @@ test('a search goes on after a failure if it is told to', async () => {
   expect(JSON.parse(output)).toMatchObject({ ran: 4, failures: { 0: { seed: 1 }, 1: { outcome: 'fail' } } })
 })
 
+test('one seed with a bug succeeds if it finds the bug', async () => {
+  const { exitCode, output } = await search('--bug', 'outcome-not-compared', '--seeds', '1')
+  expect([exitCode, JSON.parse(output).outcome]).toEqual([0, 'fail'])
+})
+
 test('a search with a bug leaves a smaller schedule that fails again', async () => {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-search-'))
   onTestFinished(() => fs.rmSync(folder, { recursive: true }))

@@ -9,13 +9,13 @@ import type { Found, Hunted, HuntOrder } from './hunt.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import {
   addSums,
+  checkSeed,
   emptySum,
   type Order,
   type Outcome,
   play,
   prepare,
   readScenario,
-  runSeed,
   type Search,
   type Sum,
   shrinkTo,
@@ -60,7 +60,7 @@ export function runSearch(of: Search['of'], options: SearchOptions, output: Outp
   }
   if (bug !== undefined) named(bug)
   if (bugs) return interruptible(signal => runBugs(context, bugs === true ? known : bugs.map(named), signal))
-  if (scenario !== undefined || seeds.from === seeds.to) return runOne(context)
+  if (scenario !== undefined || (seeds.from === seeds.to && !options.shrink)) return runOne(context)
   return interruptible(signal => runMany(context, signal))
 }
 
@@ -90,9 +90,15 @@ async function runOne(context: Context): Promise<number> {
   const stored = options.scenario === undefined ? undefined : readScenario(options.scenario)
   const result = stored
     ? await play(stored.seed, stored.scenario, stored.bug, print)
-    : await runSeed(search, options.seeds.from, print)
+    : await checkSeed(search, options.seeds.from, print)
   output.result(reportOf(context, result), describe)
-  return { pass: exitCodes.done, fail: exitCodes.refused, unknown: exitCodes.unknown }[result.outcome]
+  return exitCodeOf(search, result.outcome)
+}
+
+/** With a planted bug, a failure is what the search is after. */
+function exitCodeOf({ bug }: Search, outcome: Outcome['outcome']): number {
+  if ((outcome === 'fail') !== (bug !== undefined)) return exitCodes.refused
+  return outcome === 'unknown' ? exitCodes.unknown : exitCodes.done
 }
 
 /** Hands out seeds to all cores, in their order, until they or the time run out. An interrupt ends it without an error. */
@@ -169,8 +175,7 @@ async function runMany(context: Context, signal: AbortSignal): Promise<number> {
       ...(shrunk === undefined ? [] : [`${options.out}: ${shrunk}`]),
     ].join('\n'),
   )
-  if ((first === undefined) !== (search.bug === undefined)) return exitCodes.refused
-  return unknown === ran ? exitCodes.unknown : exitCodes.done
+  return exitCodeOf(search, first ? 'fail' : unknown === ran ? 'unknown' : 'pass')
 }
 
 /** What a search for planted bugs has come to. */
@@ -185,6 +190,7 @@ async function findInConsensus(context: Context, names: readonly string[], signa
   const found: BugSearch['found'] = new Map()
   for (const bug of names) {
     const [first] = (await sumOf({ ...context, search: { ...context.search, bug } }, signal)).failures
+    signal.throwIfAborted()
     if (first) found.set(bug, { bug, seed: first.seed, by: first.violations[0]!.invariant })
     context.output.progress(`${bug}: ${first ? `seed ${first.seed}` : 'not found'}`)
   }

@@ -119,6 +119,16 @@ export async function runSeed(search: Search, seed: number, print?: Print): Prom
 /** Every so many seeds one schedule is run twice, which must come to the same (I13). */
 const repeatEvery = { consensus: 100, system: 25 } as const
 
+/** Runs the schedule of a seed as a search does: now and then twice. */
+export async function checkSeed(search: Search, seed: number, print?: Print): Promise<Outcome> {
+  const result = await runSeed(search, seed, print)
+  if (seed % repeatEvery[search.of] !== 0 || result.outcome === 'fail') return result
+  const { traceHash } = await runSeed(search, seed)
+  if (traceHash === result.traceHash) return result
+  const text = `two traces of one seed: ${result.traceHash}, ${traceHash}`
+  return { ...result, outcome: 'fail', violations: [{ invariant: 'I13', text }] }
+}
+
 /** A run of seeds. */
 export interface Order {
   readonly search: Search
@@ -131,13 +141,7 @@ export interface Order {
 export async function runSeeds({ search, from, count, keepsGoing }: Order): Promise<Sum> {
   let sum = emptySum
   for (let seed = from; seed < from + count && (keepsGoing || sum.failures.length === 0); seed++) {
-    let result = await runSeed(search, seed)
-    if (seed % repeatEvery[search.of] === 0 && result.outcome !== 'fail') {
-      const { traceHash } = await runSeed(search, seed)
-      const text = `two traces of one seed: ${result.traceHash}, ${traceHash}`
-      if (traceHash !== result.traceHash)
-        result = { ...result, outcome: 'fail', violations: [{ invariant: 'I13', text }] }
-    }
+    const result = await checkSeed(search, seed)
     sum = addSums(sum, {
       ran: 1,
       unknown: result.outcome === 'unknown' ? 1 : 0,
