@@ -269,6 +269,21 @@ describe('lookUp', () => {
     }
     for (let i = 0; i < 5; i++) expect((await client.lookUp(record.digest))?.height).toBe(1)
   })
+
+  it('waits for the others when a liar and a validator that is behind answer first', async () => {
+    const { net, client } = await setUp()
+    const record = publication(net)
+    net.ledger.take(record.bytes)
+    const answer = net.ledger.answers.get(record.digest)!
+    for (const [at, validator] of net.validators.entries())
+      validator.script = (frame, reply) => {
+        if (frame.type !== 'queryRecord') return false
+        if (at < 2) reply({ type: 'received', digest: frame.digest, state: 'unknown' })
+        if (at === 2) setTimeout(() => reply({ type: 'answer', answer }), 50)
+        return true
+      }
+    expect((await client.lookUp(record.digest))?.height).toBe(1)
+  })
 })
 
 describe('recordBytes', () => {

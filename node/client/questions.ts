@@ -27,10 +27,22 @@ export class RecordQuestion extends Question<VerifiedAnswer | undefined> {
       if (answer) this.settle(answer)
     } else if (frame.type === 'received' && frame.digest === this.#digest && frame.state !== 'decided') {
       this.#undecided.add(link.index)
-      if (this.#undecided.size > this.context.faults) this.settle(undefined)
+      this.#trySettle(this.context.now())
     } else {
       this.retries.later(link)
     }
+  }
+
+  /** Waits for all connected validators or the timeout: a liar and one that is behind may well answer first. */
+  #trySettle(now: number): void {
+    if (this.#undecided.size <= this.context.faults) return
+    if (now < this.gatherUntil && this.context.links().some(({ index }) => !this.#undecided.has(index))) return
+    this.settle(undefined)
+  }
+
+  override tick(now: number): void {
+    super.tick(now)
+    this.#trySettle(now)
   }
 }
 

@@ -46,8 +46,8 @@ export interface LedgerClient {
    */
   submit(record: SignedRecord): Promise<VerifiedAnswer>
   /**
-   * The verified answer to a record if the ledger has decided it; undefined where f+1 validators do not know it as
-   * decided.
+   * The verified answer to a record if the ledger has decided it; undefined if f+1 validators do not know it as
+   * decided, and no other shows it within two seconds.
    */
   lookUp(digest: Digest): Promise<VerifiedAnswer | undefined>
   /**
