@@ -3,9 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
+import { zeroDigest } from '../../proto/hash.ts'
+import { signRecord } from '../../proto/records.ts'
 import { readOwnCertificate } from '../shared/actor-home.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
 import { issue, renew, revoke } from './authority.ts'
+import { openAuthorityHome } from './home.ts'
+import { keepDecided, keepPending, readPending } from './records.ts'
 
 let folder: string
 let network: SoloNetwork
@@ -56,6 +60,18 @@ it('revoke takes the name of a user or a vendor that has one certificate', async
   await expect(revokes('bo')).rejects.toEqual(withCode('unreachable'))
   await issued('vendor', 'two')
   await expect(revokes('bo')).rejects.toEqual(withCode('usage'))
+})
+
+it('R5: a record is not kept for a number that another command has just had decided', () => {
+  const home = openAuthorityHome({ dir: network.dir })
+  const place = { network: home.network, signer: home.root.facts.fingerprint, number: 1, previous: zeroDigest }
+  const revocation = (reason: string) => ({
+    signed: signRecord({ kind: 'revocation', ...place, certificate: zeroDigest, reason } as const, home.key),
+    certificate: undefined,
+  })
+  keepDecided(home, revocation('first'), '{}')
+  expect(() => keepPending(home, revocation('second'))).toThrow(withCode('already_running'))
+  expect(readPending(home, 'revocation')).toBeUndefined()
 })
 
 it('renew refuses a missing folder before it asks the ledger', async () => {

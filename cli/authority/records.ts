@@ -55,7 +55,8 @@ export function readPending(home: AuthorityHome, kind: AuthorityRecord['kind']):
 
 /** Stores a record before it is submitted. Throws `already_running` if another command has signed one meanwhile. */
 export function keepPending(home: AuthorityHome, record: KeptRecord): void {
-  const file = pendingFile(home, record.signed.record.kind)
+  const { kind, number } = record.signed.record
+  const file = pendingFile(home, kind)
   const draft = `${file}.${process.pid}`
   writeAtomic(draft, content(record), 0o600)
   try {
@@ -67,6 +68,12 @@ export function keepPending(home: AuthorityHome, record: KeptRecord): void {
   } finally {
     rmSync(draft, { force: true })
   }
+  // another command may have begun and ended since this one asked the ledger for the next number
+  if (statOf(join(decidedFolder(home), `${kind}-${number}.json`)) === undefined) return
+  dropPending(home, kind)
+  throw new MupibError('already_running', `another command of the authority has just decided ${kind} ${number}`, {
+    hint: 'repeat this one',
+  })
 }
 
 /** Drops a record that will never be decided. */
