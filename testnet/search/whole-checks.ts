@@ -138,16 +138,18 @@ const allFinished: Checker = run => {
   const harmed = harmedIn(run)
   // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later
   const isLost = [...harmed].some(name => name.startsWith('auditor'))
+  const healedAt = phaseAt(run, 'healed') ?? 0
   let isAllTold = true
   let pledged = 0
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
-    const mayBeLost = at - latencyMs <= (phaseAt(run, 'healed') ?? 0)
+    const mayBeLost = at - latencyMs <= healedAt
     if (isLost && mayBeLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
     if (outcome !== 'unknown') continue
     // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
     if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue
     isAllTold = false
-    if (honest.has(user) && !isLost)
+    // a user of the load gives up some time after the deadline, even if everybody is still away
+    if (honest.has(user) && !isLost && at > healedAt)
       inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)
   }
   for (const { money } of eventsOf(run, 'money'))
