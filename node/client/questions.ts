@@ -33,11 +33,8 @@ export class RecordQuestion extends Question<VerifiedAnswer | undefined> {
     }
   }
 
-  /** Waits for all connected validators or the timeout: a liar and one that is behind may well answer first. */
   #trySettle(now: number): void {
-    if (this.#undecided.size <= this.context.faults) return
-    if (now < this.gatherUntil && this.context.links().some(({ index }) => !this.#undecided.has(index))) return
-    this.settle(undefined)
+    if (this.isDenied(this.#undecided.size, ({ index }) => this.#undecided.has(index), now)) this.settle(undefined)
   }
 
   override tick(now: number): void {

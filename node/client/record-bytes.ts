@@ -60,11 +60,8 @@ export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
     this.#trySettle(this.context.now())
   }
 
-  /** Waits for all connected validators or the timeout, because one may have what f+1 do not have yet. */
   #trySettle(now: number): void {
-    if (this.#none <= this.context.faults) return
-    if (now < this.gatherUntil && this.context.links().some(link => !this.#without.has(link))) return
-    this.settle(undefined)
+    if (this.isDenied(this.#none, link => this.#without.has(link), now)) this.settle(undefined)
   }
 
   override down(link: ValidatorLink): void {

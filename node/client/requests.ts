@@ -128,6 +128,14 @@ export abstract class Question<T> implements Request {
     this.#resolve(result)
   }
 
+  /**
+   * Returns whether enough validators deny having something. It takes f+1, and all connected ones or the timeout: a
+   * liar and one that is behind may well answer first.
+   */
+  protected isDenied(denials: number, hasAnswered: (link: ValidatorLink) => boolean, now: number): boolean {
+    return denials > this.context.faults && (now >= this.gatherUntil || this.context.links().every(hasAnswered))
+  }
+
   down(link: ValidatorLink): void {
     this.retries.forget(link)
   }
