@@ -70,9 +70,15 @@ export const statePrefixes = {
   budget: 19,
 } as const
 
-/** Returns whether a row is of the kinds that every record adds and none changes. */
-export const isLastingRow = (key: Uint8Array): boolean =>
-  key[0] === statePrefixes.decision || key[0] === statePrefixes.hashes || key[0] === statePrefixes.record
+/**
+ * Returns whether a row is of the kinds that every record adds and none changes, or belongs to tokens that nobody has
+ * used yet. Those are written once, and may then lie untouched for months.
+ */
+export function isLastingRow(key: Uint8Array, row: Uint8Array): boolean {
+  if (key[0] === statePrefixes.uses)
+    return noUses.compare(row, usesHeadBytes, row.length, usesHeadBytes, row.length) === 0
+  return key[0] === statePrefixes.decision || key[0] === statePrefixes.hashes || key[0] === statePrefixes.record
+}
 
 /** A kind of row: makes its key from K and its value from V. */
 export interface Row<K extends readonly unknown[], V> {
@@ -347,6 +353,7 @@ export const segmentTokens = 128
 export const useBytes = 8
 /** Bytes before the first use in a row of uses: the digest of the hashes beside it. */
 export const usesHeadBytes = 32
+const noUses = Buffer.alloc(usesHeadBytes + segmentTokens * useBytes)
 
 /** Returns the key of a segment's published hashes or uses. The values are columns, read and written in place. */
 export function segmentKey(prefix: 'hashes' | 'uses', bank: Digest, publication: number, segment: number): Uint8Array {

@@ -20,7 +20,7 @@ import {
 } from '../testing/ledger-state.ts'
 import { blockLimits } from './execute.ts'
 import { MapDraft } from './map-draft.ts'
-import { segmentKey } from './rows.ts'
+import { isLastingRow, segmentKey } from './rows.ts'
 
 const valid = '11 valid consumed'
 const released = '11 valid released'
@@ -356,6 +356,14 @@ describe('V5: consumed or released', () => {
       for (const [key, value] of rows) if (key !== lost) world.draft.rows.set(key, value)
       expect(() => world.attempt(block)).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
     }
+  })
+
+  it('keeps a row of uses among the lasting ones until one of its tokens is used', () => {
+    const { world, tokens } = start()
+    const key = segmentKey('uses', certificateOf('bank').fingerprint, 1, 0)
+    expect(isLastingRow(key, world.draft.get(key)!)).toBe(true)
+    judge(world, world.block('alice', [spend('alice', [tokens.at(-1)!])]))
+    expect(isLastingRow(key, world.draft.get(key)!)).toBe(false)
   })
 
   it('consumes the valid tokens of a return beside invalid ones', () => {

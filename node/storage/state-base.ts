@@ -42,8 +42,8 @@ export interface StateChange {
 
 /** How much of the state to keep in memory. */
 export interface StateCacheOptions {
-  /** Names rows that never change. They are seldom read soon, so they are cached only once they are. */
-  readonly isLasting?: (key: Uint8Array) => boolean
+  /** Names rows that are expected to stay as they are. They are seldom read soon, so they are cached only once they are. */
+  readonly isLasting?: (key: Uint8Array, row: Uint8Array) => boolean
   readonly innerPagesCached?: number
   readonly bucketPagesCached?: number
   readonly rowBytesCached?: number
@@ -53,7 +53,7 @@ const rowOverheadBytes = 200
 
 export class StateBase {
   readonly #database: Database
-  readonly #isLasting: (key: Uint8Array) => boolean
+  readonly #isLasting: (key: Uint8Array, row: Uint8Array) => boolean
   #root: HashText
   readonly #innerPages: LRUCache<number, Page>
   readonly #buckets: LRUCache<number, Page>
@@ -141,7 +141,7 @@ export class StateBase {
   commit({ root, rows, pages }: StateChange): { ops: WriteOp[]; written: () => void } {
     const ops: WriteOp[] = []
     for (const [text, row] of rows) {
-      const isLasting = this.#isLasting(row.key)
+      const isLasting = this.#isLasting(row.key, row.row)
       ops.push({ type: 'put', key: stateRowKey(row.key), value: row.row, isLasting })
       if (isLasting) this.#rows.delete(text)
       else this.#rows.set(text, row)
