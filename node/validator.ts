@@ -108,13 +108,14 @@ class Validator implements RunningValidator {
     this.ended.catch(() => {})
     this.#transport = this.#createTransport()
     this.#replica = this.#createReplica(injectedFor)
-    const { inbox, executor, admission, announcements } = this.#replica
+    const { inbox, executor, admission, announcements, injected } = this.#replica
     this.#members = new MemberTable(genesis, executor.state, Date.now)
     this.#clients = new Clients({
       inbox,
       executor,
       chain: home.chain,
       admission,
+      injected: injected.reply,
       gossip: signed => announcements.gossip(signed),
       status: () => this.#status.forClients(),
       blame: (peerId, reason) => this.#transport.blameClient(peerId, reason),

@@ -19,6 +19,7 @@ import { networkLimits } from '../p2p/limits.ts'
 import type { Session, SessionHandlers } from '../p2p/sessions.ts'
 import type { ChainStore, StoredBlock } from '../replica/chain-store.ts'
 import type { Executor, FinalRecord } from '../replica/executor.ts'
+import type { ClientReply } from '../replica/fault-injection.ts'
 import { answerTo, BlockAnswers } from './answers.ts'
 
 export interface ClientsPorts {
@@ -27,6 +28,8 @@ export interface ClientsPorts {
   readonly executor: Executor
   readonly chain: ChainStore
   readonly admission: Admission
+  /** Lets an adversary lie to clients. */
+  readonly injected?: ClientReply | undefined
   /** Gossips a new record that its client does not send to every validator itself. */
   gossip(signed: SignedRecord): void
   status(): ValidatorStatus
@@ -86,10 +89,12 @@ export class Clients {
     client.follows.clear()
   }
 
-  #send(client: Client, id: number, message: ClientMessage): void {
+  #send(client: Client, id: number, honest: ClientMessage): void {
+    const { injected } = this.#ports
+    const message = injected ? injected(honest) : honest
     // Thousands of requests may wait for one large answer. Once the session is cut, encoding it for them is
     // pointless.
-    if (client.session.isOpen) client.session.send(encodeClientFrame({ id, ...message }))
+    if (message && client.session.isOpen) client.session.send(encodeClientFrame({ id, ...message }))
   }
 
   async #handle(client: Client, frame: ClientFrame): Promise<void> {

@@ -76,8 +76,8 @@ export class Replica {
   readonly announcements: Announcements
   /** Messages of clients, and records from wherever they come: their senders take turns. */
   readonly inbox = new FairQueue(5)
+  readonly injected: InjectedMachine
   readonly #options: ReplicaOptions
-  readonly #injected: InjectedMachine
   readonly #proposer: Proposer
   readonly #loop: ConsensusLoop
   readonly #signatures: SignatureVerifier
@@ -93,7 +93,7 @@ export class Replica {
     const config = coreConfigOf(home, genesis, self, key, this.#signatures)
     this.core = createCore(config, home.restored)
     const honest = machineOf(this.core)
-    this.#injected = injectedFor?.(honest, config, home.restored) ?? { machine: honest }
+    this.injected = injectedFor?.(honest, config, home.restored) ?? { machine: honest }
     this.#loop = this.#createLoop()
     const missing = (block: Block, records: readonly Digest[]): void => this.#missing.fetchRecords(block, records)
     this.executor = new Executor({ ...home, genesis, mempool, missing })
@@ -121,7 +121,7 @@ export class Replica {
 
   #createLoop(): ConsensusLoop {
     const { home, peers, stopped } = this.#options
-    const { machine } = this.#injected
+    const { machine } = this.injected
     return new ConsensusLoop({
       now: Date.now,
       step: (input, now, origin) => machine.step(input, now, origin),
@@ -170,7 +170,7 @@ export class Replica {
       genesis,
       self,
       core: this.core,
-      machine: this.#injected.machine,
+      machine: this.injected.machine,
       executor: this.executor,
       admission: this.admission,
       inbox: this.inbox,
@@ -311,7 +311,7 @@ export class Replica {
 
   /** Handles a consensus message. Throws `bad_signature`. */
   receive(origin: number, message: Message): void {
-    if (!this.#injected.machine.isWanted(message)) return
+    if (!this.injected.machine.isWanted(message)) return
     if (!this.#isSigned(message))
       throw new MupibError('bad_signature', `a ${message.type} whose signature does not hold`)
     if (message.type !== 'proposal') this.#loop.pushFrom(origin, message)
@@ -334,7 +334,7 @@ export class Replica {
 
   /** Answers a fetch request of another validator. */
   async answer(from: number, request: FetchRequest): Promise<FetchResponse> {
-    const { machine, answer } = this.#injected
+    const { machine, answer } = this.injected
     const response = await serve(request, {
       chain: this.#options.home.chain,
       recordBytes: digest => this.executor.recordBytes(digest),

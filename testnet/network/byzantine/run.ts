@@ -5,13 +5,16 @@ import * as path from 'node:path'
 import { startNode } from '../../../cli/node/start.ts'
 import { adversaries, isAdversaryName } from '../../../consensus/adversaries/index.ts'
 import type { Wrap } from '../../../consensus/adversaries/wrap.ts'
+import { Random } from '../../../consensus/random.ts'
 import { readGenesis, readValidatorConfig } from '../../../node/config.ts'
+import type { ClientReply } from '../../../node/replica/fault-injection.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { FloodRecords, floodClient } from '../../load/flood-records.ts'
 import { beginFileIn, openNetwork } from '../folders.ts'
 import { colluding } from './colluding.ts'
 import { type AdversaryOptions, beginningLater, customAdversary } from './custom.ts'
 import { injectedOf } from './injected.ts'
+import { lyingReplies } from './replies.ts'
 
 export interface ByzantineOptions {
   /** One of ours by name, or the file with the built code of another one. */
@@ -51,5 +54,8 @@ export async function runByzantine(
     hasBegun ||= fs.existsSync(beginFile)
     return hasBegun
   }
-  await startNode(configFile, progress, injectedOf(later ? beginningLater(wrap, begins) : wrap, seed, new Set(indices)))
+  const injected = injectedOf(later ? beginningLater(wrap, begins) : wrap, seed, new Set(indices))
+  const lie = adversary === 'lying-peer' ? lyingReplies(new Random(seed)) : undefined
+  const reply: ClientReply | undefined = lie && (honest => (begins() ? lie(honest) : honest))
+  await startNode(configFile, progress, (...core) => ({ ...injected(...core), reply }))
 }

@@ -1,0 +1,66 @@
+// Lies of a validator to banks, auditors and the authority.
+import type { Random } from '../../../consensus/random.ts'
+import type { ClientReply } from '../../../node/replica/fault-injection.ts'
+import type { ErrorCode } from '../../../proto/errors.ts'
+import { zeroDigest } from '../../../proto/hash.ts'
+import { decodeRecordVerdict, encodeRecordVerdict } from '../../../proto/verdict.ts'
+import type { ClientMessage, RecordAnswer } from '../../../proto/wire/codec.ts'
+
+/** Refusals on which a client would give a record up, stop, or wait. */
+const refusals: readonly ErrorCode[] = [
+  'certificate_dead',
+  'unknown_signer',
+  'number_used',
+  'bad_signature',
+  'rate_limited',
+  'budget_spent',
+]
+
+const dayMs = 86_400_000
+
+/**
+ * Returns a validator's false replies. A client asks a validator last once it has sent a false proof, so half of all
+ * liars tell only lies that cannot be shown up.
+ */
+export function lyingReplies(random: Random): ClientReply {
+  const forges = random.chance(0.5)
+  let earlier: RecordAnswer | undefined
+
+  function falseAnswers(answer: RecordAnswer): ClientMessage[] {
+    const verdict = decodeRecordVerdict(answer.recordLeaf)
+    const denial = { type: 'received', digest: verdict.record, state: 'unknown' } as const
+    if (!forges) return [denial]
+    const refused = { ...answer, recordLeaf: encodeRecordVerdict({ ...verdict, refusal: 'number_used' }) }
+    const forged = [refused, { ...answer, transactionLeaves: answer.transactionLeaves.slice(1) }, earlier ?? answer]
+    earlier = answer
+    return [denial, ...forged.map(answer => ({ type: 'answer', answer }) as const)]
+  }
+
+  function liesFor(honest: ClientMessage): ClientMessage[] {
+    switch (honest.type) {
+      case 'answer':
+        return falseAnswers(honest.answer)
+      case 'sequenceHead':
+        return [
+          { ...honest, number: 0, digest: zeroDigest },
+          { ...honest, number: honest.number + 1, digest: random.digest() },
+        ]
+      case 'status':
+        return [0, honest.status.height + 1_000].map(height => ({ ...honest, status: { ...honest.status, height } }))
+      case 'followed':
+        return [{ ...honest, height: honest.height + 1_000 }]
+      case 'record':
+        return [{ ...honest, record: forges ? honest.record?.map(byte => byte ^ 1) : undefined }]
+      default:
+        return [honest]
+    }
+  }
+
+  return honest => {
+    if (random.chance(0.25)) return undefined
+    // a validator that says nothing at all is soon asked last
+    if (random.chance(0.25)) return honest
+    if (random.chance(0.75)) return random.pick(liesFor(honest))
+    return { type: 'error', code: random.pick(refusals), message: 'a lie', hint: undefined, retryAfterMs: dayMs }
+  }
+}
