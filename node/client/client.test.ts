@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type Publication, type SignedRecord, signRecord, verifyRecord } from '../../proto/records.ts'
@@ -60,7 +60,7 @@ const silent: Script = () => true
 const submitsOf = (net: TestNetwork, at: number) => net.validators[at]!.frames.filter(frame => frame.type === 'submit')
 
 describe('submit', () => {
-  it('goes to every validator, asks one for the answer, and resolves with the verified verdict', async () => {
+  it('goes to every validator, asks f+1 for the answer, and resolves with the verified verdict', async () => {
     const { net, client } = await setUp()
     const record = publication(net)
     const answer = await client.submit(record)
@@ -70,7 +70,7 @@ describe('submit', () => {
     await vi.waitFor(() => expect([0, 1, 2, 3].map(at => submitsOf(net, at).length)).toEqual([1, 1, 1, 1]))
     const submits = [0, 1, 2, 3].flatMap(at => submitsOf(net, at))
     expect(submits.every(frame => frame.type === 'submit' && frame.sentToAll)).toBe(true)
-    expect(submits.filter(frame => frame.type === 'submit' && frame.answer)).toHaveLength(1)
+    expect(submits.filter(frame => frame.type === 'submit' && frame.answer)).toHaveLength(2)
   })
 
   it('gives a certified refusal as an answer, and the stored verdict to a repeat', async () => {
@@ -255,6 +255,22 @@ describe('submit', () => {
   })
 })
 
+it('waits for no timer because one validator holds its answers back', async () => {
+  const { net, client } = await setUp()
+  net.validators[0]!.script = silent
+  // the client's only timer is an interval
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  onTestFinished(() => void vi.useRealTimers())
+  let previous: Digest = zeroDigest
+  // whom it asks first changes with every request
+  for (let number = 1; number <= 8; number++) {
+    const record = publication(net, number, previous)
+    previous = (await client.submit(record)).digest
+    expect(await client.recordBytes(previous)).toEqual(record.bytes)
+    expect(await client.sequenceHead('publication')).toEqual({ number, digest: previous })
+  }
+})
+
 describe('lookUp', () => {
   it('finds what was decided, and takes undecided from f+1 only', async () => {
     const { net, client } = await setUp()
@@ -297,12 +313,12 @@ describe('recordBytes', () => {
       return true
     }
 
-  it('are had from one validator', async () => {
+  it('are asked of f+1 validators', async () => {
     const { net, client } = await setUp()
     const record = publication(net)
     net.ledger.take(record.bytes)
     expect(await client.recordBytes(record.digest)).toEqual(record.bytes)
-    expect(fetchesOf(net).sort()).toEqual([0, 0, 0, 1])
+    await vi.waitFor(() => expect(fetchesOf(net).sort()).toEqual([0, 0, 1, 1]))
   })
 
   it('are taken from an honest validator, whatever others send in their place', async () => {

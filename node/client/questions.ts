@@ -104,10 +104,14 @@ export class HeadQuestion extends Question<SequenceHead> {
 
   /** Waits for a quorum, so that one lagging validator cannot hide the newest record; accepts f+1 if no more come. */
   #trySettle(now: number): void {
-    const wanted = now >= this.gatherUntil ? this.context.faults + 1 : this.context.quorum
-    const isComplete = this.context.links().every(link => this.#heads.has(link.index)) || now >= this.gatherUntil
-    if (this.#heads.size < wanted || !isComplete) return
-    const confirmed = highestConfirmed([...this.#heads.values()], this.context.faults + 1)
+    const { faults, quorum } = this.context
+    const heads = [...this.#heads.values()]
+    const isLate = now >= this.gatherUntil
+    // if a quorum agrees, the others are too few to confirm anything else, so a silent one delays nothing
+    const isComplete =
+      highestConfirmed(heads, quorum) !== undefined || this.context.links().every(link => this.#heads.has(link.index))
+    if (isLate ? heads.length <= faults : heads.length < quorum || !isComplete) return
+    const confirmed = highestConfirmed(heads, faults + 1)
     if (confirmed) {
       this.settle(confirmed)
     } else if (this.#askAgainAt === Number.POSITIVE_INFINITY) {

@@ -1,6 +1,6 @@
-// Fetches the bytes of a decided record. Their digest shows whether they are right, so one validator is enough. The
-// others are asked if it disconnects, stays silent, sends something else or has none. Only f+1 can say that nobody
-// has them.
+// Fetches the bytes of a decided record. Their digest shows whether they are right, so one answer is enough. f+1
+// validators are asked, because one alone could hold it back, and the others if one of these has nothing to give.
+// Only f+1 can say that nobody has them.
 import type { Digest } from '../../proto/hash.ts'
 import { digestOfRecordBytes } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
@@ -27,7 +27,7 @@ export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
   }
 
   begin(link: ValidatorLink): void {
-    if (this.#isForAll || this.#asked.size === 0) this.#ask(link)
+    if (this.#isForAll || this.#asked.size <= this.context.faults) this.#ask(link)
   }
 
   #ask(link: ValidatorLink): void {

@@ -1,5 +1,5 @@
-// Submits one record and waits for its verdict. The record goes to every validator. One is asked for the answer, the
-// others only if that one disconnects, stays silent or sends something false.
+// Submits one record and waits for its verdict. The record goes to every validator. f+1 are asked for the answer, so
+// one of them is honest: a single one could hold it back. The others are asked if these stay silent or lie.
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
@@ -29,11 +29,15 @@ export class Submission extends Question<VerifiedAnswer> {
   }
 
   begin(link: ValidatorLink): void {
-    if (this.#asked.size === 0) this.#ask(link)
+    if (this.#needsMore) this.#ask(link)
     else {
       this.#frames.other ??= this.#encode(false)
       link.send(this.#frames.other)
     }
+  }
+
+  get #needsMore(): boolean {
+    return this.#asked.size <= this.context.faults
   }
 
   #encode(answer: boolean): Uint8Array {
@@ -46,24 +50,23 @@ export class Submission extends Question<VerifiedAnswer> {
     link.send(this.#frames.asking)
   }
 
-  /** Asks validators that can be asked and were not asked yet: `all` of them, or the best one. */
-  #askOthers(all: boolean): void {
-    for (const link of this.retries.ready()) {
-      if (this.#asked.has(link)) continue
-      this.#ask(link)
-      if (!all) return
-    }
+  /** Asks all validators that can be asked and were not asked yet. */
+  #askOthers(): void {
+    for (const link of this.retries.ready()) if (!this.#asked.has(link)) this.#ask(link)
+  }
+
+  /** Asks the best other validator in place of one that will not answer. */
+  #replace(link: ValidatorLink): void {
+    if (!this.#asked.delete(link) || !this.#needsMore) return
+    const other = this.retries.ready().find(one => !this.#asked.has(one) && !this.#refusals.has(one.index))
+    if (other) this.#ask(other)
   }
 
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type === 'answer') {
       const answer = this.context.verified(link, frame.answer, this.record.digest)
-      if (answer) {
-        this.settle(answer)
-      } else {
-        this.#asked.delete(link)
-        this.#askOthers(true)
-      }
+      if (answer) this.settle(answer)
+      else this.#askOthers()
     } else if (frame.type === 'error') {
       const { code, message, hint, retryAfterMs } = frame
       this.#refused(link, new MupibError(code, message, hint === undefined ? {} : { hint }), retryAfterMs)
@@ -71,7 +74,6 @@ export class Submission extends Question<VerifiedAnswer> {
   }
 
   #refused(link: ValidatorLink, error: MupibError, retryAfterMs: number | undefined): void {
-    const wasAsked = this.#asked.delete(link)
     if (mayPass(error.code)) {
       this.retries.later(link, retryAfterMs)
     } else {
@@ -82,10 +84,7 @@ export class Submission extends Question<VerifiedAnswer> {
         return
       }
     }
-    if (wasAsked && this.#asked.size === 0) {
-      const other = this.retries.ready().find(candidate => candidate !== link && !this.#refusals.has(candidate.index))
-      if (other) this.#ask(other)
-    }
+    this.#replace(link)
   }
 
   /**
@@ -100,12 +99,12 @@ export class Submission extends Question<VerifiedAnswer> {
 
   override down(link: ValidatorLink): void {
     super.down(link)
-    if (this.#asked.delete(link) && this.#asked.size === 0) this.#askOthers(false)
+    this.#replace(link)
   }
 
   override tick(now: number): void {
     const { repeatFirstMs, repeatCapMs } = clientSettings
-    if (areOverdue(this.#asked, now)) this.#askOthers(true)
+    if (areOverdue(this.#asked, now)) this.#askOthers()
     super.tick(now)
     if (now < this.#repeatAt) return
     this.#repeats += 1

@@ -2,7 +2,16 @@
 
 import { recoveryOf } from '../experiments/checkers/healing.ts'
 import { check } from '../experiments/checkers/index.ts'
-import { brief, counted, eventsOf, firstFinals, honestOf, Inquiry, phaseAt } from '../experiments/checkers/inquiry.ts'
+import {
+  brief,
+  counted,
+  eventsOf,
+  firstFinals,
+  honestFinals,
+  honestOf,
+  Inquiry,
+  phaseAt,
+} from '../experiments/checkers/inquiry.ts'
 import type { Checker, Finding, Run } from '../experiments/history.ts'
 import { floodClient } from '../load/flood-records.ts'
 import { noReceipt } from '../load/shopper.ts'
@@ -267,6 +276,28 @@ const decidedSoon: Checker = run => {
   return inquiry.finding()
 }
 
+/** Time for an answer's way to its client, and for asking another validator if one goes away; in milliseconds. */
+const answerMs = 500
+
+/** I9: no validator can hold an answer back. Once all honest ones have decided a record, its client knows. */
+const answeredSoon: Checker = run => {
+  const inquiry = new Inquiry('I9', 'a client has its answer once the honest validators have decided')
+  const decided = new Map<string, Map<string, number>>()
+  for (const { node, at, records } of honestFinals(run))
+    for (const record of records) decided.set(record, (decided.get(record) ?? new Map()).set(node, at))
+  const calls = new Map([...eventsOf(run, 'invoke')].map(event => [event.call, event]))
+  for (const { call, at } of eventsOf(run, 'return')) {
+    const { record, at: askedAt } = calls.get(call)!
+    const times = [...(decided.get(record)?.values() ?? [])]
+    if (times.length < honestOf(run).length) continue
+    inquiry.checked += 1
+    const waited = Math.round(at - Math.max(askedAt, ...times))
+    if (waited > answerMs) inquiry.broken(`the answer to record ${brief(record)} took ${waited} ms more`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'answer'))
+  return inquiry.finding()
+}
+
 /** I9: whoever has nothing to decide does nothing: validators make an empty block only now and then. */
 const restsInTheEnd: Checker = run => {
   const inquiry = new Inquiry('I9', 'with nothing left to decide the network is at rest')
@@ -385,6 +416,7 @@ const checkers = [
   allFinished,
   startsAgain,
   decidedSoon,
+  answeredSoon,
 ]
 
 /** Holds a run against every rule. */

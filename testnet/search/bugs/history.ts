@@ -240,4 +240,9 @@ export const formerBugs: readonly PlantedBug[] = [
     const { sequence } = decideInSequence(this.#sequences[kind], digest, false)`,
     ),
   ),
+  bug(
+    'one-validator-asked',
+    'a client asks one validator for an answer, and waits seconds for it',
+    change('node/client/submission.ts', 'size <= this.context.faults', 'size <= (BUG ? 0 : this.context.faults)'),
+  ),
 ]

@@ -150,8 +150,8 @@ export const validatorBugs: readonly PlantedBug[] = [
     'a client asks no other validator when the one that it asked goes away',
     change(
       'node/client/submission.ts',
-      'if (this.#asked.delete(link) && this.#asked.size === 0) this.#askOthers(false)',
-      'if (this.#asked.delete(link) && this.#asked.size === 0 && !BUG) this.#askOthers(false)',
+      'super.down(link)\n    this.#replace(link)',
+      'super.down(link)\n    if (this.#asked.has(link) && BUG) this.#asked.delete(link)\n    this.#replace(link)',
     ),
   ),
   bug(
