@@ -76,6 +76,10 @@ it('a user buys from a vendor at the command line, with processes that come and 
 
   // without the authority's key, the user has to ask for a certificate
   expect(json(await at('user', 'create', 'bob'))).toMatchObject({ certificate: null, ask: /--role user --public-key/ })
+  world.address('auditor-2', 'http://127.0.0.1:1')
+  expect(json(await at('user', 'create', 'carol', '--auditor', 'auditor-2'))).toMatchObject({ auditor: 'auditor-2' })
+  expect((await at('user', 'create', 'dave', '--auditor', 'nobody')).exitCode).not.toBe(0)
+  expect(fs.readdirSync(path.join(net.dir, 'users')).sort()).toEqual(['bob', 'carol'])
   fs.mkdirSync(path.join(net.dir, 'authority'))
   writeKeyFile(path.join(net.dir, 'authority', 'key.json'), seedOfName('authority'))
   fs.writeFileSync(path.join(net.dir, 'authority', 'certificate.pem'), derToPem(net.genesis.roots[0]!.der))

@@ -6,7 +6,7 @@ import { exitCodeOf, exitCodes } from '../shared/errors.ts'
 import { type Output, outputOf, pairs, short, table } from '../shared/output.ts'
 import { wholeNumber, withExamples } from '../shared/program.ts'
 import type { Entry } from './entries.ts'
-import type { Outcome, Purchase, Wallet } from './wallet.ts'
+import type { Outcome, Purchase, Wallet, WalletSettings } from './wallet.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const operationsModule = () => import('./operations.ts')
@@ -50,22 +50,27 @@ export function addUserCommands(program: Command): void {
   addBackup(user)
 }
 
+type CreateOptions = Partial<WalletSettings> & { readonly network?: string }
+
 function addMaking(user: Command): void {
   withExamples(
     user
       .command('create <name>')
       .description('make a wallet in users/NAME of a network; its authority issues the certificate where it is at hand')
       .option('--network <dir>', "the network's directory (default: --dir)")
-      .action(async (name: string, options: { network?: string }, command: Command) => {
+      .option('--bank <name>', 'where the user has an account (default: the first in genesis)')
+      .option('--auditor <name>', "who takes the user's payments (default: the first in genesis)")
+      .action(async (name: string, { network, ...chosen }: CreateOptions, command: Command) => {
         const output = outputOf(command)
         const { createWallet } = await operationsModule()
-        output.result(await createWallet(options.network ?? output.dir, name), made =>
+        output.result(await createWallet(network ?? output.dir, name, chosen), made =>
           made.certificate === null
             ? `${shown(made)}\n\nno authority is at hand: have the certificate issued, then put it in`
             : shown(made),
         )
       }),
     'mupib user create alice --network .mupib',
+    'mupib user create bob --auditor auditor-2',
   )
   withExamples(
     chosen(

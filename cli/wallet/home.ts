@@ -53,14 +53,14 @@ export function writeHome({ folder, genesisFile, seed, certificate, settings }: 
   writeAtomic(join(folder, 'config.json'), `${toJson({ ...files, services, ...settings }, 2)}\n`)
 }
 
-/** Returns the settings of a new wallet: the first bank and auditor in genesis. */
-export function defaultSettings(genesis: Genesis): WalletSettings {
-  const first = (role: 'bank' | 'auditor'): string => {
-    const member = genesis.members.find(candidate => candidate.role === role)
-    if (!member) throw new MupibError('bad_genesis', `this network has no ${role}`)
-    return member.name
+/** Returns the settings of a new wallet. The default for bank and auditor is the first in genesis. */
+export function settingsFor(genesis: Genesis, chosen: Partial<WalletSettings>): WalletSettings {
+  const nameOf = (role: 'bank' | 'auditor'): string => {
+    const name = chosen[role] ?? genesis.members.find(candidate => candidate.role === role)?.name
+    if (name === undefined) throw new MupibError('bad_genesis', `this network has no ${role}`)
+    return name
   }
-  return { bank: first('bank'), auditor: first('auditor') }
+  return { bank: nameOf('bank'), auditor: nameOf('auditor') }
 }
 
 /**

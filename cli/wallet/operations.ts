@@ -11,10 +11,11 @@ import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { isName } from '../../proto/records.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { readBytes, statOf, writeAtomic } from '../shared/files.ts'
+import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
-import { defaultSettings, openWalletHome, writeHome } from './home.ts'
+import { openWalletHome, settingsFor, writeHome } from './home.ts'
 import { WalletStore } from './store.ts'
-import { Wallet } from './wallet.ts'
+import { Wallet, type WalletSettings } from './wallet.ts'
 
 /**
  * Pause between attempts to open a store that another command is using, in milliseconds, since nothing says when it
@@ -59,13 +60,20 @@ const certificateDays = 365
  * Creates a wallet in `users/NAME` of a network. If the network's authority is at hand, it issues the certificate;
  * otherwise the result says what to ask for. Throws `usage`, `bad_input`, `bad_genesis`.
  */
-export async function createWallet(network: string, name: string): Promise<Record<string, unknown>> {
+export async function createWallet(
+  network: string,
+  name: string,
+  chosen: Partial<WalletSettings> = {},
+): Promise<Record<string, unknown>> {
   if (!isName(name))
     throw new MupibError('usage', `"${name}" is no name`, {
       hint: 'lower-case letters, digits, dots and dashes, at most 32',
     })
   const genesisFile = join(network, 'genesis.json')
-  const settings = defaultSettings(readGenesis(genesisFile))
+  const settings = settingsFor(readGenesis(genesisFile), chosen)
+  // genesis lacks members that were admitted later, so a chosen name is looked up among the addresses
+  for (const role of ['bank', 'auditor'] as const)
+    if (chosen[role] !== undefined) serviceNamed(join(network, 'services.json'), chosen[role], role)
   const folder = join(network, 'users', name)
   const seed = randomSeed()
   const publicKey = toHex(signingKeyFromSeed(seed).publicKey)

@@ -40,6 +40,7 @@ function withBench(program: Command, usage: string, description: string, given?:
   if (given === undefined)
     bench
       .option('--validators <n>', 'validators of the network', wholeNumber(1, 128), 4)
+      .option('--auditors <n>', 'of purchases: auditors among which the users are divided', wholeNumber(1, 16), 1)
       .option(
         '--warm-up <n>',
         'seconds of load before throughput, latency and purchases count',
@@ -53,6 +54,7 @@ function withBench(program: Command, usage: string, description: string, given?:
       const options = args.at(-2) as {
         seconds: number
         validators?: number
+        auditors?: number
         warmUp?: number
         out?: string
         peer?: string

@@ -28,12 +28,13 @@ function* purchases(user: number, tokenValue: bigint): Generator<Purchase> {
   }
 }
 
-const plansOf = ({ tokenValue }: Market): CustomerPlan[] =>
+const plansOf = ({ tokenValue, files }: Market): CustomerPlan[] =>
   Array.from({ length: users }, (_, user) => ({
     name: `user-${user + 1}`,
     // each measurement brings its own
     purchases: [],
     isHonest: true,
+    auditors: [files.auditors[user % files.auditors.length]!.name],
     tokens: purseOf(user),
     money: BigInt(10_000 * purseOf(user)) * tokenValue,
   }))
@@ -71,12 +72,12 @@ async function buyFor(
 
 /** Returns purchases per second, the CPU time of each process for one, and the latency at a quarter of that rate. */
 export function benchPurchases(
-  { seconds, warmUp, validators }: BenchOptions,
+  { seconds, warmUp, validators, auditors = 1 }: BenchOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
   return inScratch('bench', async folder => {
-    const network = await upNetwork(path.join(folder, 'net'), { validators, vendors }, progress, signal)
+    const network = await upNetwork(path.join(folder, 'net'), { validators, auditors, vendors }, progress, signal)
     let customers: readonly Customer[] = []
     try {
       const market = openMarket(network.files)

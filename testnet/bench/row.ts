@@ -9,6 +9,8 @@ export interface BenchOptions {
   /** Seconds of load before that. Programs are compiled while they run, and reach their speed only then. */
   readonly warmUp: number
   readonly validators: number
+  /** Processes among which the users of `purchases` are divided; default 1. */
+  readonly auditors?: number
 }
 
 export interface BenchRow {

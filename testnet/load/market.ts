@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { openAuditorHome } from '../../cli/auditor/home.ts'
 import { identityOf } from '../../cli/shared/actor-home.ts'
-import { readJson, statOf } from '../../cli/shared/files.ts'
+import { statOf } from '../../cli/shared/files.ts'
 import { ownService, signedCall } from '../../cli/shared/http.ts'
 import { CertificateChecks, certificateToText } from '../../cli/shared/identity.ts'
 import { type PresentedPayment, userPaymentToJson } from '../../cli/shared/payment.ts'
@@ -19,7 +19,7 @@ import { assert } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Presentation, signStatement, statementToJson } from '../../proto/statements.ts'
 import { bankOperator } from '../network/accounts.ts'
-import { type Actor, type NetworkFiles, writeJson } from '../network/folders.ts'
+import type { Actor, NetworkFiles } from '../network/folders.ts'
 
 /** Calls a service as its operator. */
 export type Operator = ReturnType<typeof ownService>
@@ -74,8 +74,7 @@ export async function openUser(
   auditor?: string,
 ): Promise<WalletHome> {
   const configFile = path.join(files.usersFolder, name, 'config.json')
-  if (!statOf(configFile)) await createWallet(files.dir, name)
-  if (auditor !== undefined) writeJson(configFile, { ...(readJson(configFile, 'bad_config') as object), auditor })
+  if (!statOf(configFile)) await createWallet(files.dir, name, auditor === undefined ? {} : { auditor })
   const home = openWalletHome(files.dir, name)
   await bank('POST', '/accounts', { certificate: certificateToText(home.certificate) })
   const reference = `load ${randomBytes(8).toString('hex')} of ${name}`
