@@ -3,7 +3,7 @@
 import { type Ballot, leaderOf, type VoteKind } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import type { Effect, Input, Message } from '../types.ts'
-import { type Wrap, withEffects, withInputs } from './wrap.ts'
+import { type Wrap, withEffects } from './wrap.ts'
 
 /** Messages to one peer or another: at most so many in a second, and so many at once. */
 export const floodLimits = { messagesPerSecond: 400, burst: 40 } as const
@@ -65,9 +65,7 @@ export const flooder: Wrap = (machine, { config, random }) => {
     return sends
   }
 
-  // Peers hold far votes of its key that its own core never cast, and would be suspended over after a restart.
-  const unworried = withInputs(machine, input => (input.type === 'heldVotes' ? { ...input, held: undefined } : input))
-  return withEffects(unworried, (effects, input, now) => {
+  return withEffects(machine, (effects, input, now) => {
     keep(messageOf(input))
     for (const effect of effects) if (effect.type === 'broadcast') keep(effect.message)
     refill(now)

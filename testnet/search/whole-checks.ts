@@ -389,8 +389,7 @@ const startsAgain: Checker = run => {
   const harmed = harmedIn(run)
   for (const { node, state, code } of eventsOf(run, 'life')) {
     if (state === 'starts') inquiry.checked += 1
-    if (state === 'suspended' && !harmed.has(node) && !run.adversaries.includes(node))
-      inquiry.broken(`${node} lacks a vote that it has sent`)
+    if (state === 'suspended' && !harmed.has(node)) inquiry.broken(`${node} lacks a vote that it has sent`)
     const isEnd = state === 'refuses' || state === 'ends'
     if (isEnd && storeCodes.includes(code) && !harmed.has(node)) inquiry.broken(`${node} ${state}: ${code}`)
   }

@@ -1,7 +1,7 @@
 // Puts an adversary in the place of a validator's consensus core.
 import { type AdversaryName, adversaries } from '../../../consensus/adversaries/index.ts'
 import { evenSides } from '../../../consensus/adversaries/sides.ts'
-import { type Wrap, type WrapContext, withEffects } from '../../../consensus/adversaries/wrap.ts'
+import { type Wrap, type WrapContext, withEffects, withInputs } from '../../../consensus/adversaries/wrap.ts'
 import { createMachine, type Machine } from '../../../consensus/machine.ts'
 import { Random } from '../../../consensus/random.ts'
 import type { Effect } from '../../../consensus/types.ts'
@@ -26,9 +26,16 @@ export function injectedOf(
       side: evenSides(config.validators, new Set([...accomplices, config.self]), new Random(seed)),
       create: createMachine,
     })
-    return { machine: committingOnce(lying, restored.tip.block.header.height), answer: answersOf(lying) }
+    return {
+      machine: committingOnce(neverSuspended(lying), restored.tip.block.header.height),
+      answer: answersOf(lying),
+    }
   }
 }
+
+/** Peers hold its lies, which its core never signed. Hearing of them, the core would suspend itself and lie no more (rule 8c). */
+const neverSuspended = (machine: Machine): Machine =>
+  withInputs(machine, input => (input.type === 'heldVotes' ? { ...input, held: undefined } : input))
 
 /**
  * Two cores under one key may both have the same block final, or two different ones at a height; the node below has one ledger. What
