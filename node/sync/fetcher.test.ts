@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { MupibError } from '../../proto/errors.ts'
-import { Fetcher, type Patience } from './fetcher.ts'
+import { type Attempt, Fetcher, type Patience } from './fetcher.ts'
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }))
 afterEach(() => void vi.useRealTimers())
@@ -65,4 +65,51 @@ it('waits longer for the first bytes while no peer sends any', async () => {
   expect(asked.at(-1)!.silenceMs).toBeGreaterThan(10_000)
   const withLiar = await pursue(20, ({ peer }) => peer === 1, true)
   expect(new Set(withLiar.map(({ silenceMs }) => silenceMs)).size).toBe(1)
+})
+
+/** Fetches three runs from peers 1 and 2, which are too slow at first, while peer 0 lies. Returns who was asked. */
+async function besideLiar(lie: Attempt, isTooSlow: (asked: Patience, before: number) => boolean): Promise<number[]> {
+  const asked: number[] = []
+  let left = 3
+  await new Promise<void>((resolve, reject) => {
+    const fetcher = new Fetcher({
+      async request(peer, _request, patience) {
+        const before = asked.filter(one => one === peer).length
+        asked.push(peer)
+        if (peer === 0) vi.advanceTimersByTime(lie === 'progress' ? 1_900 : 0)
+        else if (isTooSlow(patience, before)) {
+          vi.advanceTimersByTime(patience.silenceMs)
+          throw new MupibError('timeout', 'too slow')
+        }
+        return { type: 'certificates', certificates: [] }
+      },
+      peers: () => [0, 1, 2],
+      blame: () => {},
+      failed: reject,
+    })
+    const isWanted = (): boolean => {
+      if (asked.length > 40) reject(new Error(`it does not end: ${asked}`))
+      return asked.length <= 40
+    }
+    const attempt = (peer: number): Attempt => {
+      if (peer === 0) return lie
+      if (--left > 0) return 'progress'
+      resolve()
+      return 'done'
+    }
+    fetcher.pursue('it', undefined, isWanted, () => ({ type: 'certificates', view: 1 }), attempt)
+  })
+  return asked
+}
+
+it.for(['next', 'progress'] as const)('returns to peers that timed out once, if a liar only brings: %s', async lie => {
+  await besideLiar(lie, (_, before) => before === 0)
+})
+
+it('waits longer for the first bytes although a liar answers at once', async () => {
+  await besideLiar('next', ({ silenceMs }) => silenceMs < 4_000)
+})
+
+it('asks a peer that is slow on purpose only once while others answer', async () => {
+  expect((await besideLiar('progress', () => false)).filter(peer => peer === 0)).toHaveLength(1)
 })

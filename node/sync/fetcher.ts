@@ -42,6 +42,31 @@ const slownessMost = 6
 const silenceMsFirst = 2_000
 const silenceMsMost = 60_000
 
+/** A peer rests this many times as long as its last answer took. */
+const restFactor = 4
+
+/**
+ * Peers that rest are asked only if the others bring nothing. So one that is slow on purpose gets a small share of the
+ * time, and one that was slow by chance is asked again, whatever the others do.
+ */
+class Rests {
+  readonly #until = new Map<number, number>()
+
+  note(peer: number, tookMs: number): void {
+    this.#until.set(peer, performance.now() + restFactor * tookMs)
+  }
+
+  has(peer: number): boolean {
+    return (this.#until.get(peer) ?? 0) > performance.now()
+  }
+
+  /** Returns the peers with those that rest at the end, the one whose rest ends first before the others. */
+  inTurn(peers: readonly number[]): number[] {
+    const resting = peers.filter(peer => this.has(peer)).sort((a, b) => this.#until.get(a)! - this.#until.get(b)!)
+    return [...peers.filter(peer => !resting.includes(peer)), ...resting]
+  }
+}
+
 export class Fetcher {
   readonly #ports: FetcherPorts
   readonly #missing = new Set<string>()
@@ -95,34 +120,36 @@ export class Fetcher {
   ): Promise<void> {
     let slowness = 0
     let silenceMs = silenceMsFirst
-    const slow = new Set<number>()
+    const rests = new Rests()
     const silent = new Set<number>()
     for (let pauseMs = pauseMsFirst; ; ) {
       let hasProgress = false
       const peers = this.#order(preferred, only)
-      // Peers that timed out are asked again only after all others, so a liar does not cost a timeout in every round.
-      if (peers.every(peer => slow.has(peer))) slow.clear()
-      if (silent.size > 0 && peers.every(peer => silent.has(peer))) {
+      // not all of them, because a liar may well answer at once, with nothing
+      if (2 * peers.filter(peer => silent.has(peer)).length > peers.length) {
         silent.clear()
         silenceMs = Math.min(silenceMs * 2, silenceMsMost)
       }
-      for (const peer of peers.filter(peer => !slow.has(peer))) {
+      for (const peer of rests.inTurn(peers)) {
         if (this.#stopped || !wanted()) return
+        if (hasProgress && rests.has(peer)) continue
         const patience = { silenceMs, timeoutMs: silenceMs * 2 ** slowness }
         const askedAt = performance.now()
         const response = await this.#ask(peer, request(slowness), patience)
         const tookMs = performance.now() - askedAt
+        rests.note(peer, tookMs)
         if (response === 'timeout') {
-          slow.add(peer)
           // A peer that fell silent says nothing about its link.
           if (tookMs >= patience.timeoutMs) slowness = Math.min(slowness + 1, slownessMost)
           else silent.add(peer)
           continue
         }
-        if (response && tookMs < patience.timeoutMs / 4) slowness = Math.max(slowness - 1, 0)
+        silent.delete(peer)
         const outcome = response && (await this.#attempt(peer, response, attempt))
         if (outcome === 'done') return
-        hasProgress ||= outcome === 'progress'
+        if (outcome !== 'progress') continue
+        hasProgress = true
+        if (tookMs < patience.timeoutMs / 4) slowness = Math.max(slowness - 1, 0)
       }
       if (this.#stopped || !wanted()) return
       if (hasProgress) pauseMs = pauseMsFirst
