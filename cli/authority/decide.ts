@@ -119,9 +119,10 @@ async function finishLeft(
   progress: (line: string) => void,
 ): Promise<Decision | undefined> {
   const { record, digest } = left.signed
-  const answer = await client.lookUp(digest)
+  // in this order, or the record could become final in between and be taken for its own rival
   const head = await client.sequenceHead(record.kind)
-  if (!answer && head.number >= record.number) {
+  const answer = await client.lookUp(digest)
+  if (!answer && head.number >= record.number && head.digest !== digest) {
     // submitting it now would only prove that the authority signed two records under one number
     progress(`${record.kind} ${record.number} was decided otherwise: this one is dropped`)
     dropPending(home, record.kind)
