@@ -1,15 +1,26 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import { decodeRecord, type Publication, type SignedRecord, signRecord, verifyRecord } from '../../proto/records.ts'
+import {
+  decodeRecord,
+  digestOfRecordBytes,
+  type Publication,
+  type SignedRecord,
+  signRecord,
+  verifyRecord,
+} from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decodeRecordVerdict, encodeRecordVerdict } from '../../proto/verdict.ts'
-import type { RecordAnswer } from '../../proto/wire/codec.ts'
-import { createTestNetwork, type Script, seedOfName, type TestNetwork } from '../testing/client.ts'
+import type { ClientFrame, ClientMessage, RecordAnswer } from '../../proto/wire/codec.ts'
+import { createHost } from '../p2p/host.ts'
+import { createSessionServer } from '../p2p/sessions.ts'
+import { createTestNetwork, type Script, seedOfName, type TestNetwork, type TestValidator } from '../testing/client.ts'
 import { until } from '../testing/p2p.ts'
-import { connectLedger } from './client.ts'
+import { connectLedger, networkTagOf } from './client.ts'
 import { highestConfirmed } from './questions.ts'
+import { clientSettings } from './settings.ts'
 import type { LedgerClient } from './types.ts'
+import { ValidatorLink } from './validator-link.ts'
 
 const toClose: { close(): Promise<void> }[] = []
 
@@ -56,7 +67,20 @@ function forged(answer: RecordAnswer): RecordAnswer {
   return { ...answer, recordLeaf: encodeRecordVerdict({ ...verdict, refusal: 'number_used' }) }
 }
 
+/** Keeps clients from giving up waiting, for the rest of a test. Their only timer is an interval. */
+function stopClientTimer(): void {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  onTestFinished(() => void vi.useRealTimers())
+}
+
 const silent: Script = () => true
+/** Answers every request alike, after so many milliseconds. */
+const later =
+  (ms: number, message: ClientMessage): Script =>
+  (_, reply) => {
+    setTimeout(() => reply(message), ms)
+    return true
+  }
 const submitsOf = (net: TestNetwork, at: number) => net.validators[at]!.frames.filter(frame => frame.type === 'submit')
 
 describe('submit', () => {
@@ -113,6 +137,20 @@ describe('submit', () => {
     const { net, client } = await setUp()
     for (const validator of net.validators.slice(0, 3)) validator.script = silent
     expect((await client.submit(publication(net))).height).toBe(1)
+  })
+
+  it('asks validators last that have let a verdict wait, however much else they say', async () => {
+    const { net, client } = await setUp()
+    const isAsked = (frame: ClientFrame): boolean => frame.type === 'submit' && frame.answer
+    const late = new Set<TestValidator>()
+    for (const validator of net.validators)
+      validator.script = frame => isAsked(frame) && (late.size < 2 ? late.add(validator) : late).has(validator)
+    let previous = (await client.submit(publication(net))).digest
+    for (let number = 2; number <= 5; number++) {
+      await client.height()
+      previous = (await client.submit(publication(net, number, previous))).digest
+    }
+    expect([...late].map(({ frames }) => frames.filter(isAsked).length)).toEqual([1, 1])
   })
 
   it('is refused by f+1 validators, and by no fewer', async () => {
@@ -258,9 +296,7 @@ describe('submit', () => {
 it('waits for no timer because one validator holds its answers back', async () => {
   const { net, client } = await setUp()
   net.validators[0]!.script = silent
-  // the client's only timer is an interval
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
-  onTestFinished(() => void vi.useRealTimers())
+  stopClientTimer()
   let previous: Digest = zeroDigest
   // whom it asks first changes with every request
   for (let number = 1; number <= 8; number++) {
@@ -284,6 +320,20 @@ describe('lookUp', () => {
       return true
     }
     for (let i = 0; i < 5; i++) expect((await client.lookUp(record.digest))?.height).toBe(1)
+  })
+
+  it('waits for the others to connect, if only a liar and a validator that is behind have', async () => {
+    const { net, client } = await setUp()
+    const record = publication(net)
+    net.ledger.take(record.bytes)
+    for (const validator of net.validators.slice(2)) await validator.stop()
+    await until(() => client.connections().filter(({ connected }) => connected).length === 2)
+    for (const validator of net.validators.slice(0, 2))
+      validator.script = later(0, { type: 'received', digest: record.digest, state: 'unknown' })
+    stopClientTimer()
+    const found = client.lookUp(record.digest)
+    await net.validators[2]!.start()
+    expect((await found)?.height).toBe(1)
   })
 
   it('waits for the others when a liar and a validator that is behind answer first', async () => {
@@ -359,6 +409,18 @@ describe('recordBytes', () => {
     expect(await answered).toEqual(record.bytes)
   })
 
+  it('are not taken without their signature, which the digest leaves out', async () => {
+    const { net, client } = await setUp()
+    // bytes that end no signature
+    const record = signRecord({ ...publication(net).record, hashes: new Uint8Array(32).fill(200) }, keyOf('bank'))
+    const content = record.bytes.subarray(0, -64)
+    expect(digestOfRecordBytes(content)).toBe(record.digest)
+    net.ledger.take(record.bytes)
+    for (const liar of net.validators.slice(1)) liar.script = answering(() => content)
+    net.validators[0]!.script = later(50, { type: 'record', record: record.bytes })
+    expect(await client.recordBytes(record.digest)).toEqual(record.bytes)
+  })
+
   it('are missing where f+1 validators have none, and are asked for again if one could not answer', async () => {
     const { net, client } = await setUp()
     expect(await client.recordBytes(zeroDigest)).toBeUndefined()
@@ -390,6 +452,22 @@ describe('sequenceHead', () => {
       return true
     }
     expect(await client.sequenceHead('publication')).toEqual({ number: 1, digest: record.digest })
+  })
+
+  it('is one that a single validator can prove, if a liar and one that is behind agree on an older', async () => {
+    const { net, client } = await setUp()
+    const record = publication(net)
+    await client.submit(record)
+    await net.validators[3]!.stop()
+    for (const validator of net.validators.slice(0, 2))
+      validator.script = later(0, { type: 'sequenceHead', number: 0, digest: zeroDigest })
+    expect(await client.sequenceHead('publication')).toEqual({ number: 1, digest: record.digest })
+    // the proof has to be of this sequence
+    net.validators[2]!.script = (frame, reply) => {
+      if (frame.type === 'querySequence') reply({ type: 'sequenceHead', number: 1, digest: record.digest })
+      return frame.type === 'querySequence'
+    }
+    expect((await client.sequenceHead('return')).number).toBe(0)
   })
 
   it('answers with f+1 of four connected', async () => {
@@ -451,6 +529,19 @@ describe('follow', () => {
     expect(told).toBeGreaterThanOrEqual(2)
   })
 
+  it('turns to all validators if of those that it follows one is silent and one is behind', async () => {
+    const { net, client } = await setUp()
+    const record = publication(net)
+    net.ledger.take(record.bytes)
+    let followed = 0
+    for (const validator of net.validators) validator.script = ({ type }) => type === 'follow' && ++followed <= 2
+    const { value } = await client
+      .follow(1, ['publication'], new AbortController().signal)
+      [Symbol.asyncIterator]()
+      .next()
+    expect(value).toMatchObject({ answers: [{ digest: record.digest }] })
+  })
+
   it('goes on from a height with what comes after it', async () => {
     const { net, client } = await setUp()
     const first = publication(net)
@@ -483,9 +574,42 @@ describe('height', () => {
     net.validators[1]!.script = silent
     expect(await client.height()).toBe(1)
   })
+
+  it('is not pulled down by a liar and one that is behind, if they answer first', async () => {
+    const { net, client } = await setUp()
+    net.ledger.take(publication(net).bytes)
+    const status = net.ledger.status('validator-0')
+    for (const low of net.validators.slice(0, 2))
+      low.script = later(0, { type: 'status', status: { ...status, height: 0 } })
+    net.validators[3]!.script = later(50, { type: 'status', status })
+    expect(await client.height()).toBe(1)
+  })
 })
 
 describe('connections', () => {
+  it('start anew if a validator does not read, so that what waits for it is freed', async () => {
+    const net = await createTestNetwork(1)
+    toClose.push(net)
+    const { host } = net.validators[0]!
+    await host.unhandle(host.protocol('client'))
+    await createSessionServer({ host, inFlightMax: 1, onSession: () => ({ onFrame: () => new Promise(() => {}) }) })
+    const own = await createHost({
+      privateKey: seedOfName('bank'),
+      listen: [],
+      networkTag: networkTagOf(net.ledger.network),
+      isAdmitted: () => 'validator',
+    })
+    await own.start()
+    const handlers = { onUp: vi.fn(), onDown: vi.fn(), onFrame: vi.fn() }
+    const place = { index: 0, name: 'v1', peerId: host.peerId, addresses: host.multiaddrs() }
+    const link = new ValidatorLink({ host: own, ...place, random: () => 0, handlers })
+    toClose.push({ close: () => own.stop() }, link)
+    await until(() => link.isUp)
+    const frame = new Uint8Array(limits.recordBytes)
+    for (let sent = 0; sent < 2 * clientSettings.queuedBytes; sent += frame.length) link.send(frame)
+    expect(handlers.onDown).toHaveBeenCalledOnce()
+  })
+
   it('tells who is connected, and connects to nobody with a validator key', async () => {
     const { net, client } = await setUp()
     expect(client.connections().map(({ connected }) => connected)).toEqual([true, true, true, true])

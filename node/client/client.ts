@@ -1,6 +1,7 @@
 // How banks, auditors and the authority reach the ledger: sessions with all validators. The client believes only what
 // is proved or what f+1 validators say.
 
+import { bytesEqual } from '../../proto/bytes.ts'
 import { faultsTolerated, quorumOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash, memberByPeerId, validatorIndexOf, validatorKeys } from '../../proto/genesis.ts'
@@ -120,7 +121,7 @@ class Client implements LedgerClient, RequestContext {
     this.#rotation = (this.#rotation + 1) % this.#links.length
     const from = up.findIndex(link => link.index >= this.#rotation)
     const turned = from > 0 ? [...up.slice(from), ...up.slice(0, from)] : up
-    const rank = (link: ValidatorLink): number => (link.isDistrusted ? 2 : link.isSilent ? 1 : 0)
+    const rank = (link: ValidatorLink): number => (link.isDistrusted ? 2 : link.isSilent || link.isLate ? 1 : 0)
     return turned.sort((a, b) => rank(a) - rank(b))
   }
 
@@ -250,7 +251,15 @@ class Client implements LedgerClient, RequestContext {
       throw new MupibError('unknown_signer', 'no certificate of this key is known', {
         hint: 'name the certificate in the configuration',
       })
-    return this.#ask(new HeadQuestion(this.#nextId(), { kind, signer, user }, this))
+    const { confirmed, claimed } = await this.#ask(new HeadQuestion(this.#nextId(), { kind, signer, user }, this))
+    // A liar and a validator that is behind can confirm an old head. The proof of a later record outweighs them.
+    for (const head of claimed) {
+      const verdict = (await this.lookUp(head.digest))?.verdict
+      if (!verdict || verdict.refusal !== undefined || verdict.number !== head.number) continue
+      const isUsers = user === undefined || (verdict.user !== undefined && bytesEqual(verdict.user.key, user))
+      if (verdict.kind === kind && verdict.signer === signer && isUsers) return head
+    }
+    return confirmed
   }
 
   async *follow(fromHeight: number, kinds: readonly RecordKind[], signal: AbortSignal): AsyncGenerator<FollowedBatch> {

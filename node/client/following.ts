@@ -1,10 +1,11 @@
 // Follows the ledger through up to 2f+1 validators at once. Their reports are merged and delivered in ledger order
 // once f+1 of them say that they have sent everything up to there, so a validator that omits something changes
-// nothing.
+// nothing. If they stay too far apart for that, it follows all the others as well.
 import { MupibError } from '../../proto/errors.ts'
 import type { RecordKind } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
 import type { Request, RequestContext } from './requests.ts'
+import { clientSettings } from './settings.ts'
 import type { FollowedBatch, VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
 
@@ -17,6 +18,9 @@ export class Following implements Request {
   /** Height up to which each followed validator has sent everything. */
   readonly #reportedUpTo = new Map<ValidatorLink, number>()
   readonly #held = new Map<string, VerifiedAnswer>()
+  #isForAll = false
+  /** The highest report at a recent moment. */
+  #ahead = { height: 0, at: 0 }
   #ready: VerifiedAnswer[] = []
   #wake: (() => void) | undefined
   #end: Error | 'aborted' | undefined
@@ -29,7 +33,8 @@ export class Following implements Request {
   }
 
   begin(link: ValidatorLink): void {
-    if (this.#reportedUpTo.has(link) || this.#reportedUpTo.size >= 2 * this.#context.faults + 1) return
+    const hasEnough = !this.#isForAll && this.#reportedUpTo.size > 2 * this.#context.faults
+    if (hasEnough || this.#reportedUpTo.has(link)) return
     this.#reportedUpTo.set(link, this.#next - 1)
     link.send(encodeClientFrame({ id: this.id, type: 'follow', fromHeight: this.#next, kinds: this.#kinds }))
   }
@@ -70,7 +75,10 @@ export class Following implements Request {
     if (this.#reportedUpTo.has(link)) this.#replace(link)
   }
 
-  tick(): void {
+  tick(now: number): void {
+    // Of 2f+1, f may lie and f may be behind.
+    if (this.#ahead.height < this.#next) this.#ahead = { height: Math.max(0, ...this.#reportedUpTo.values()), at: now }
+    else if (now - this.#ahead.at >= clientSettings.silenceMs) this.#isForAll = true
     for (const link of this.#context.links()) this.begin(link)
   }
 

@@ -43,7 +43,7 @@ export class RecordQuestion extends Question<VerifiedAnswer | undefined> {
   }
 }
 
-/** Asks for the newest height that f+1 validators have reached. A liar among a quorum changes nothing. */
+/** Asks for the newest height that f+1 validators have reached. */
 export class HeightQuestion extends Question<number> {
   readonly #heights = new Map<number, number>()
 
@@ -60,11 +60,16 @@ export class HeightQuestion extends Question<number> {
     this.#trySettle(this.context.now())
   }
 
-  /** Waits for a quorum, so that validators that are behind are outnumbered; accepts f+1 if no more come. */
+  /**
+   * A liar and a validator that is behind could pull the result down, so it waits for all, or for a quorum whose
+   * highest f+1 agree. Accepts f+1 answers if no more come.
+   */
   #trySettle(now: number): void {
     const { faults, quorum } = this.context
-    if (this.#heights.size < (now >= this.gatherUntil ? faults + 1 : quorum)) return
-    this.settle([...this.#heights.values()].sort((a, b) => b - a)[faults]!)
+    const heights = [...this.#heights.values()].sort((a, b) => b - a)
+    const isAgreed = heights.length >= quorum && heights[0] === heights[faults]
+    const isComplete = isAgreed || this.haveAllAnswered(({ index }) => this.#heights.has(index))
+    if (isComplete || (now >= this.gatherUntil && heights.length > faults)) this.settle(heights[faults]!)
   }
 
   override tick(now: number): void {
@@ -73,8 +78,16 @@ export class HeightQuestion extends Question<number> {
   }
 }
 
-/** Asks for the last record of a sequence, as f+1 validators report it. */
-export class HeadQuestion extends Question<SequenceHead> {
+/** What validators say about the last record of a sequence. */
+export interface ReportedHeads {
+  /** The highest that f+1 of them agree on. */
+  readonly confirmed: SequenceHead
+  /** Higher ones that fewer report, highest first. None if a quorum agrees. */
+  readonly claimed: readonly SequenceHead[]
+}
+
+/** Asks for the last record of a sequence. */
+export class HeadQuestion extends Question<ReportedHeads> {
   readonly #frame: Uint8Array
   readonly #heads = new Map<number, SequenceHead>()
   #attempt = 0
@@ -106,14 +119,14 @@ export class HeadQuestion extends Question<SequenceHead> {
   #trySettle(now: number): void {
     const { faults, quorum } = this.context
     const heads = [...this.#heads.values()]
-    const isLate = now >= this.gatherUntil
     // if a quorum agrees, the others are too few to confirm anything else, so a silent one delays nothing
-    const isComplete =
-      highestConfirmed(heads, quorum) !== undefined || this.context.links().every(link => this.#heads.has(link.index))
-    if (isLate ? heads.length <= faults : heads.length < quorum || !isComplete) return
+    const agreed = highestConfirmed(heads, quorum)
+    const isLate = now >= this.gatherUntil && heads.length > faults
+    if (!agreed && !isLate && !this.haveAllAnswered(({ index }) => this.#heads.has(index))) return
     const confirmed = highestConfirmed(heads, faults + 1)
     if (confirmed) {
-      this.settle(confirmed)
+      const claimed = agreed ? [] : heads.filter(({ number }) => number > confirmed.number)
+      this.settle({ confirmed, claimed: claimed.sort((a, b) => b.number - a.number) })
     } else if (this.#askAgainAt === Number.POSITIVE_INFINITY) {
       // the answers differ while a block becomes final, but not a moment later
       this.#askAgain(now)
@@ -133,7 +146,7 @@ export class HeadQuestion extends Question<SequenceHead> {
   override tick(now: number): void {
     if (now >= this.#askAgainAt) {
       this.#askAgainAt = Number.POSITIVE_INFINITY
-      this.#heads.clear()
+      // earlier answers stay until they are replaced, or a liar could have those of honest validators forgotten
       for (const link of this.context.links()) this.begin(link)
     } else if (now >= this.gatherUntil) {
       this.#trySettle(now)

@@ -2,10 +2,19 @@
 // validators are asked, because one alone could hold it back, and the others if one of these has nothing to give.
 // Only f+1 can say that nobody has them.
 import type { Digest } from '../../proto/hash.ts'
-import { digestOfRecordBytes } from '../../proto/records.ts'
+import { decodeRecord } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
 import { areOverdue, Question, type RequestContext } from './requests.ts'
 import type { ValidatorLink } from './validator-link.ts'
+
+/** The digest alone is not enough: it leaves out the signature, which a liar may have cut off. */
+function isRecord(bytes: Uint8Array, digest: Digest): boolean {
+  try {
+    return decodeRecord(bytes).digest === digest
+  } catch {
+    return false
+  }
+}
 
 export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
   readonly #digest: Digest
@@ -49,7 +58,7 @@ export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
     } else if (frame.record === undefined) {
       this.#without.add(link)
       this.#none += 1
-    } else if (digestOfRecordBytes(frame.record) === this.#digest) {
+    } else if (isRecord(frame.record, this.#digest)) {
       this.settle(frame.record)
       return
     } else {

@@ -8,7 +8,7 @@ import type { ValidatorLink } from './validator-link.ts'
 
 /** What requests need from the client. */
 export interface RequestContext {
-  /** Connected validators; those that are silent or sent something false come last. */
+  /** Connected validators; those that are silent, late or sent something false come last. */
   links(): readonly ValidatorLink[]
   /** Byzantine validators that the network tolerates. */
   readonly faults: number
@@ -129,11 +129,17 @@ export abstract class Question<T> implements Request {
   }
 
   /**
-   * Returns whether enough validators deny having something. It takes f+1, and all connected ones or the timeout: a
-   * liar and one that is behind may well answer first.
+   * Returns whether enough validators deny having something. It takes f+1, and either the timeout or the answers of
+   * all connected ones, at least a quorum: a liar and one that is behind may well connect and answer first.
    */
   protected isDenied(denials: number, hasAnswered: (link: ValidatorLink) => boolean, now: number): boolean {
-    return denials > this.context.faults && (now >= this.gatherUntil || this.context.links().every(hasAnswered))
+    return denials > this.context.faults && (now >= this.gatherUntil || this.haveAllAnswered(hasAnswered))
+  }
+
+  /** Returns whether a quorum is connected, and all connected validators have answered. */
+  protected haveAllAnswered(hasAnswered: (link: ValidatorLink) => boolean): boolean {
+    const links = this.context.links()
+    return links.length >= this.context.quorum && links.every(hasAnswered)
   }
 
   down(link: ValidatorLink): void {

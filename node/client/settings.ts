@@ -6,6 +6,8 @@ export const clientSettings = {
   inFlightBytes: 32 * 1024 * 1024,
   /** Bytes that may wait on one session before more is handed to it. */
   sessionBytes: 4 * 1024 * 1024,
+  /** Bytes that may wait behind those; more than open requests ever need. Then the session starts anew. */
+  queuedBytes: 96 * 1024 * 1024,
   /** After this long without a sign of life, a validator is no longer the only one that is asked. */
   silenceMs: 1_000,
   /** How long to wait for one answer from a validator that does send other things. */

@@ -65,8 +65,10 @@ export class Submission extends Question<VerifiedAnswer> {
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type === 'answer') {
       const answer = this.context.verified(link, frame.answer, this.record.digest)
-      if (answer) this.settle(answer)
-      else this.#askOthers()
+      if (answer) {
+        link.isLate = false
+        this.settle(answer)
+      } else this.#askOthers()
     } else if (frame.type === 'error') {
       const { code, message, hint, retryAfterMs } = frame
       this.#refused(link, new MupibError(code, message, hint === undefined ? {} : { hint }), retryAfterMs)
@@ -104,7 +106,10 @@ export class Submission extends Question<VerifiedAnswer> {
 
   override tick(now: number): void {
     const { repeatFirstMs, repeatCapMs } = clientSettings
-    if (areOverdue(this.#asked, now)) this.#askOthers()
+    if (areOverdue(this.#asked, now)) {
+      for (const link of this.#asked.keys()) link.isLate = true
+      this.#askOthers()
+    }
     super.tick(now)
     if (now < this.#repeatAt) return
     this.#repeats += 1

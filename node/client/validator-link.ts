@@ -22,6 +22,9 @@ export interface LinkOptions {
   readonly handlers: LinkHandlers
 }
 
+/** Returns roughly how many bytes of memory a frame holds. */
+const weightOf = (frame: Uint8Array): number => frame.length + 128
+
 export class ValidatorLink {
   /** The validator's index in genesis. */
   readonly index: number
@@ -30,12 +33,15 @@ export class ValidatorLink {
   heardAt = 0
   /** It owed something and said nothing; any frame clears it. */
   isSilent = false
+  /** It let a verdict wait until others were asked, and has not been the first to give one since. */
+  isLate = false
   /** Sent a false answer, so it is asked last from now on. */
   isDistrusted = false
   /** The newest final height that it has reported. */
   height: number | undefined
   readonly #session: ClientSession
   #queue: Uint8Array[] = []
+  #queuedBytes = 0
   #isWaiting = false
 
   constructor({ host, index, name, peerId, addresses, random, handlers }: LinkOptions) {
@@ -54,6 +60,7 @@ export class ValidatorLink {
       },
       onDown: () => {
         this.#queue = []
+        this.#queuedBytes = 0
         handlers.onDown(this)
       },
       // a frame that cannot be decoded ends the session, which then restarts
@@ -74,7 +81,10 @@ export class ValidatorLink {
   send(frame: Uint8Array): void {
     if (!this.isUp) return
     this.#queue.push(frame)
-    this.#pump()
+    this.#queuedBytes += weightOf(frame)
+    // Other validators settle the requests, so one that does not read would make the queue grow for ever.
+    if (this.#queuedBytes > clientSettings.queuedBytes) this.#session.restart()
+    else this.#pump()
   }
 
   noteHeight(height: number): void {
@@ -85,9 +95,12 @@ export class ValidatorLink {
     if (this.#isWaiting) return
     let next = 0
     let isOpen = true
-    while (isOpen && next < this.#queue.length && this.#session.bufferedBytes < clientSettings.sessionBytes) {
-      isOpen = this.#session.send(this.#queue[next]!)
-      if (isOpen) next += 1
+    while (next < this.#queue.length && this.#session.bufferedBytes < clientSettings.sessionBytes) {
+      const frame = this.#queue[next]!
+      isOpen = this.#session.send(frame)
+      if (!isOpen) break
+      next += 1
+      this.#queuedBytes -= weightOf(frame)
     }
     this.#queue = next === this.#queue.length ? [] : this.#queue.slice(next)
     // a session that accepts nothing is about to end; waiting for it to drain would spin and hide its end

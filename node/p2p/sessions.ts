@@ -142,6 +142,8 @@ export interface ClientSession {
   /** Returns false while the session is down. */
   send(frame: Uint8Array): boolean
   drained(): Promise<void>
+  /** Drops what is queued and starts the session anew. */
+  restart(): void
   setAddresses(multiaddrs: readonly string[]): void
   close(): Promise<void>
 }
@@ -186,6 +188,7 @@ export function openSession(options: ClientSessionOptions): ClientSession {
     },
     send: frame => outgoing.get(peerId)?.send(frame) ?? false,
     drained: () => outgoing.get(peerId)?.drained() ?? Promise.resolve(),
+    restart: () => outgoing.get(peerId)?.abort('overflow'),
     setAddresses: multiaddrs => redialer.setAddresses(peerId, multiaddrs),
     async close() {
       redialer.stop()

@@ -3,6 +3,7 @@ import type { Random } from '../../../consensus/random.ts'
 import type { ClientReply } from '../../../node/replica/fault-injection.ts'
 import type { ErrorCode } from '../../../proto/errors.ts'
 import { zeroDigest } from '../../../proto/hash.ts'
+import { signatureBytes } from '../../../proto/keys.ts'
 import { decodeRecordVerdict, encodeRecordVerdict } from '../../../proto/verdict.ts'
 import type { ClientMessage, RecordAnswer } from '../../../proto/wire/codec.ts'
 
@@ -17,6 +18,12 @@ const refusals: readonly ErrorCode[] = [
 ]
 
 const dayMs = 86_400_000
+
+/** Other bytes, and the right ones without their signature. */
+const forgeriesOf = (record: Uint8Array | undefined): (Uint8Array | undefined)[] => [
+  record?.map(byte => byte ^ 1),
+  record?.subarray(0, -signatureBytes),
+]
 
 /**
  * Returns a validator's false replies. A client asks a validator last once it has sent a false proof, so half of all
@@ -50,7 +57,7 @@ export function lyingReplies(random: Random): ClientReply {
       case 'followed':
         return [{ ...honest, height: honest.height + 1_000 }]
       case 'record':
-        return [{ ...honest, record: forges ? honest.record?.map(byte => byte ^ 1) : undefined }]
+        return (forges ? forgeriesOf(honest.record) : [undefined]).map(record => ({ ...honest, record }))
       default:
         return [honest]
     }
