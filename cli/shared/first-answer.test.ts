@@ -44,6 +44,12 @@ describe('the first answer', () => {
     expect(await firstAnswer([() => slow, second], 5, never)).toBe('slow')
   })
 
+  it('is that of one that failed at first, if another stays silent', async () => {
+    let failures = 3
+    const restarting = async (): Promise<string> => (failures-- > 0 ? Promise.reject(new Error('down')) : 'back')
+    expect(await firstAnswer([restarting, silent], 5, never)).toBe('back')
+  })
+
   it('is all that was said where everybody fails, or the caller ends it', async () => {
     const fails = (reason: string) => () => Promise.reject(new Error(reason))
     await expect(firstAnswer([fails('a'), fails('b')], 5, never)).rejects.toMatchObject({

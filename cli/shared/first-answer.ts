@@ -1,8 +1,9 @@
 // Asks one question of several who can all answer it, so that a silent one does not use up the available time.
 
 /**
- * Asks the next one as soon as one fails, or if the last one asked has been silent for `patienceMs`. Resolves with
- * the first answer and cancels the rest. If all fail, throws an AggregateError with the errors in order.
+ * Asks the next one as soon as one fails, or if the last one asked has been silent for `patienceMs`. Those that
+ * failed are asked again after that time, so that a silent one cannot keep them from a second chance. Resolves with the
+ * first answer and cancels the rest. Once each has failed, throws an AggregateError with their last errors.
  */
 export async function firstAnswer<T>(
   asks: readonly ((signal: AbortSignal) => Promise<T>)[],
@@ -11,27 +12,31 @@ export async function firstAnswer<T>(
 ): Promise<T> {
   const answered = new AbortController()
   const signal = AbortSignal.any([ending, answered.signal])
-  const failures: unknown[] = []
+  const failures = new Map<number, unknown>()
+  const retries = new Map<number, NodeJS.Timeout>()
   let asked = 0
   let silence: NodeJS.Timeout | undefined
   try {
     return await new Promise<T>((resolve, reject) => {
+      const ask = (index: number): void => {
+        asks[index]!(signal).then(resolve, error => {
+          const isFirst = !failures.has(index)
+          failures.set(index, error)
+          if (failures.size === asks.length || signal.aborted) return reject(new AggregateError(failures.values()))
+          retries.set(index, setTimeout(ask, patienceMs, index))
+          if (isFirst) askNext()
+        })
+      }
       const askNext = (): void => {
         clearTimeout(silence)
-        const ask = signal.aborted ? undefined : asks[asked]
-        if (!ask) return
-        asked += 1
+        if (signal.aborted || asked === asks.length) return
         silence = setTimeout(askNext, patienceMs)
-        ask(signal).then(resolve, error => {
-          failures.push(error)
-          if (failures.length === asks.length || ending.aborted) reject(new AggregateError(failures))
-          else askNext()
-        })
+        ask(asked++)
       }
       askNext()
     })
   } finally {
-    clearTimeout(silence)
+    for (const timer of [silence, ...retries.values()]) clearTimeout(timer)
     answered.abort()
   }
 }
