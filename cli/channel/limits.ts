@@ -26,6 +26,8 @@ export const channelLimits = {
    * a second.
    */
   turnLocks: { xor: 256, schnorr: 64, bls: 4 },
+  /** Channels in one page of a relay's news, not counting the rest of the last block. */
+  newsChannels: 256,
   /** How long before a channel's expiry both sides end it, so that their claims reach the ledger in time. */
   expiryMarginMs: 10_000,
   /** How long a wallet allows for the opening to be decided. */

@@ -7,6 +7,7 @@ import { type ChannelTerms, encodeTerms } from '../../proto/channel/terms.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { limits } from '../../proto/limits.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { type ChannelStatus, channelStates } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer } from '../../proto/wire/codec.ts'
@@ -16,7 +17,7 @@ import { firstAnswer } from '../shared/first-answer.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { serviceNamed } from '../shared/services.ts'
-import { windowPartMs } from './limits.ts'
+import { channelLimits, windowPartMs } from './limits.ts'
 import type { CertifiedStatus } from './store.ts'
 
 /** A bank or an auditor that submits channel records and reports the results. */
@@ -174,7 +175,16 @@ export class ChannelLedger {
     )
     if (!Number.isSafeInteger(reply.height) || !Array.isArray(reply.channels))
       throw new MupibError('malformed', `${relay.name} does not tell of channels`)
-    return { height: Number(reply.height), statuses: reply.channels.map(({ answer }) => this.read(answer)) }
+    // a page ends with a whole block
+    if (reply.channels.length > channelLimits.newsChannels + limits.proposalRecords)
+      throw new MupibError('too_large', `${relay.name} tells of ${reply.channels.length} channels at once`)
+    const statuses: CertifiedStatus[] = []
+    for (const { answer } of reply.channels) {
+      // a relay can repeat proofs without end, and the news of others must be heard meanwhile
+      if (statuses.length > 0) await new Promise(resolve => setImmediate(resolve))
+      statuses.push(this.read(answer))
+    }
+    return { height: Number(reply.height), statuses }
   }
 
   /** Returns a party's reputation at the bank. Throws `no_account`. */

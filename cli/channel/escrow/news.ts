@@ -5,10 +5,9 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { ChannelStatus } from '../../../proto/verdict.ts'
 import { decodeRecordVerdict } from '../../../proto/verdict.ts'
 import type { RecordAnswer } from '../../../proto/wire/codec.ts'
+import { channelLimits } from '../limits.ts'
 import type { ChannelEvent, ChannelStore } from './store.ts'
 
-/** Channels in one answer, not counting the rest of the last height. */
-const channelsMax = 256
 /** How long a request waits for news, in milliseconds. */
 const waitMs = 30_000
 /** Requests of one party that may wait at once. */
@@ -106,7 +105,7 @@ export class ChannelNews {
     let height = upTo
     for await (const event of this.#store.news(party, after, upTo)) {
       const last = events.at(-1)
-      if (last && events.length >= channelsMax && event.height > last.height) {
+      if (last && events.length >= channelLimits.newsChannels && event.height > last.height) {
         height = last.height
         break
       }
