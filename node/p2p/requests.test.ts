@@ -148,6 +148,34 @@ describe('requests', () => {
     expect(most).toBe(networkLimits.requestsPerPeer)
   })
 
+  it('are bounded for a peer that replaces its stream again and again, and dropped with their stream', async () => {
+    const running: (() => void)[] = []
+    const admitted = validators(2)
+    const server = await createNode(2, admitted, (_, request) => new Promise(end => running.push(() => end(request))))
+    const { host } = await createTestHost(1, admitted)
+    await host.start()
+    await host.dial(server.host.peerId, server.host.multiaddrs())
+    const { requestsPerPeer } = networkLimits
+    const request = Uint8Array.of(0, 0, 0, 1, 0, 0, 0, 1, 0, 7)
+    const limits = { frameBytesMax: 1_024, queueBytesMax: 1_024, queueFramesMax: 16, inFlightMax: 16 }
+    const ask = async (count: number): Promise<FramedStream> => {
+      const raw = await host.openStream(server.host.peerId, host.protocol('fetch'))
+      const stream = new FramedStream(raw, { ...limits, onFrame: () => {}, onEnd: () => {} })
+      for (let sent = 0; sent < count; sent++) stream.send(request)
+      await stream.drained()
+      return stream
+    }
+    await ask(requestsPerPeer)
+    await until(() => running.length === requestsPerPeer)
+    const second = await ask(requestsPerPeer)
+    await ask(1)
+    await until(() => !second.isOpen)
+    expect(running).toHaveLength(requestsPerPeer)
+    for (const end of running.splice(0)) end()
+    await until(() => running.length > 0)
+    expect(running).toHaveLength(1)
+  })
+
   it('of ours that wait are bounded, and fail when the peer goes', async () => {
     const { requests, asker, to } = await pair(() => new Promise(() => {}))
     const outcomes = Array.from({ length: networkLimits.requestsOutgoing + 1 }, () =>

@@ -99,6 +99,8 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
   const protocol = host.protocol('fetch')
   const incoming = new Map<string, FramedStream>()
   const gate = createGate(networkLimits.requestsTotal)
+  // A stream's limit is not enough: a peer can replace its stream while the requests of the old one still run.
+  const peerGates = new Map<string, ReturnType<typeof createGate>>()
 
   const answer = async (peerId: string, stream: FramedStream, frame: Uint8Array): Promise<void> => {
     const { id, kind, view } = header(frame)
@@ -110,7 +112,9 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
     const responseBytesMax = Math.min(view.getUint32(headerBytes), limits.fetchBytes)
     let reply: Uint8Array
     try {
-      const response = await gate(() => options.onRequest(peerId, request))
+      const response = await peerGates.get(peerId)!(() =>
+        gate(async () => (stream.isOpen ? options.onRequest(peerId, request) : new Uint8Array())),
+      )
       reply =
         response.byteLength <= responseBytesMax ? encode(id, kinds.answer, response) : encodeRefusal(id, 'too_large')
     } catch (error) {
@@ -128,6 +132,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
   }
 
   await host.handle(protocol, ['validator'], (raw, peerId) => {
+    if (!peerGates.has(peerId)) peerGates.set(peerId, createGate(networkLimits.requestsPerPeer))
     const stream: FramedStream = new FramedStream(raw, {
       frameBytesMax,
       queueBytesMax: (networkLimits.requestsPerPeer + 1) * frameBytesMax,
