@@ -14,7 +14,12 @@ interface Asked extends Patience {
  * Pursues something until so many answers have come, and says who was asked, for how much and with what patience. A peer that is too slow sends
  * something all the time, or nothing for long.
  */
-async function pursue(answers: number, isTooSlow: (asked: Asked) => boolean, isSilent = false): Promise<Asked[]> {
+async function pursue(
+  answers: number,
+  isTooSlow: (asked: Asked) => boolean,
+  isSilent = false,
+  partial: Attempt = 'progress',
+): Promise<Asked[]> {
   const asked: Asked[] = []
   let left = answers
   await new Promise<void>((resolve, reject) => {
@@ -39,7 +44,7 @@ async function pursue(answers: number, isTooSlow: (asked: Asked) => boolean, isS
       () => true,
       request,
       () => {
-        if (--left > 0) return 'progress'
+        if (--left > 0) return partial
         resolve()
         return 'done'
       },
@@ -50,14 +55,26 @@ async function pursue(answers: number, isTooSlow: (asked: Asked) => boolean, isS
 
 it('asks for less, and waits longer for it, until a slow link can answer', async () => {
   const asked = await pursue(3, ({ slowness }) => slowness < 3)
-  expect(asked.slice(0, 4).map(({ slowness }) => slowness)).toEqual([0, 1, 2, 3])
-  expect(asked[3]!.timeoutMs).toBe(8 * asked[0]!.timeoutMs)
+  // what two of three peers have shown holds for the third
+  expect(asked.slice(0, 6).map(({ slowness }) => slowness)).toEqual([0, 0, 1, 1, 2, 2])
+  expect(asked.find(({ slowness }) => slowness === 3)!.timeoutMs).toBe(8 * asked[0]!.timeoutMs)
 })
 
 it('asks a peer that was too slow only once while others answer', async () => {
   const asked = await pursue(20, ({ peer }) => peer === 1)
   expect(asked.filter(({ peer }) => peer === 1)).toHaveLength(1)
   expect(asked.at(-1)!.slowness).toBe(0)
+})
+
+it('neither waits for a peer that timed out nor asks others for less, while those have nothing yet', async () => {
+  const asked = await pursue(7, ({ peer }) => peer === 1, false, 'next')
+  expect(asked.filter(({ peer }) => peer === 1)).toHaveLength(1)
+  expect(asked.filter(({ slowness }) => slowness > 0)).toEqual([])
+})
+
+it('learns that links are slow although one peer answers at once', async () => {
+  const asked = await pursue(12, ({ peer, slowness }) => peer > 0 && slowness < 2, false, 'next')
+  expect(asked.some(({ peer, slowness }) => peer > 0 && slowness === 2)).toBe(true)
 })
 
 it('waits longer for the first bytes while no peer sends any', async () => {

@@ -45,25 +45,62 @@ const silenceMsMost = 60_000
 /** A peer rests this many times as long as its last answer took. */
 const restFactor = 4
 
+/** What a fetch has learned about one peer. */
+interface Pace {
+  slowness: number
+  /** Until then it is asked only if the others bring nothing. Monotonic milliseconds. */
+  restsUntil: number
+  /** Why its last request timed out, if it did. */
+  timeout: 'slow' | 'silent' | undefined
+}
+
 /**
- * Peers that rest are asked only if the others bring nothing. So one that is slow on purpose gets a small share of the
- * time, and one that was slow by chance is asked again, whatever the others do.
+ * Decides whom one fetch asks, and with how much patience. A peer that is slow on purpose gets a small share of the
+ * time, and one that was slow by chance is asked again, whatever the others do. Only a majority affects how others are
+ * asked.
  */
-class Rests {
-  readonly #until = new Map<number, number>()
+class Paces {
+  readonly #paces = new Map<number, Pace>()
+  #silenceMs = silenceMsFirst
 
-  note(peer: number, tookMs: number): void {
-    this.#until.set(peer, performance.now() + restFactor * tookMs)
+  #of(peer: number): Pace {
+    const pace = this.#paces.get(peer) ?? { slowness: 0, restsUntil: 0, timeout: undefined }
+    this.#paces.set(peer, pace)
+    return pace
   }
 
-  has(peer: number): boolean {
-    return (this.#until.get(peer) ?? 0) > performance.now()
+  rests(peer: number): boolean {
+    return this.#of(peer).restsUntil > performance.now()
   }
 
-  /** Returns the peers with those that rest at the end, the one whose rest ends first before the others. */
-  inTurn(peers: readonly number[]): number[] {
-    const resting = peers.filter(peer => this.has(peer)).sort((a, b) => this.#until.get(a)! - this.#until.get(b)!)
-    return [...peers.filter(peer => !resting.includes(peer)), ...resting]
+  /** Begins a round. Returns whom to ask, those that rest last. One that timed out has its whole rest, unless most did. */
+  beginRound(peers: readonly number[]): number[] {
+    const paces = peers.map(peer => this.#of(peer))
+    const isMost = (holds: (pace: Pace) => boolean): boolean => 2 * paces.filter(holds).length > paces.length
+    if (isMost(({ timeout }) => timeout === 'silent')) this.#silenceMs = Math.min(2 * this.#silenceMs, silenceMsMost)
+    if (isMost(({ timeout }) => timeout !== undefined)) for (const pace of paces) pace.timeout = undefined
+    const resting = peers.filter(peer => this.rests(peer))
+    const standingBy = resting.filter(peer => this.#of(peer).timeout === undefined)
+    standingBy.sort((a, b) => this.#of(a).restsUntil - this.#of(b).restsUntil)
+    return [...peers.filter(peer => !resting.includes(peer)), ...standingBy]
+  }
+
+  /** Returns how to ask a peer. If most links are slow, the slow one is probably ours. */
+  termsFor(peer: number, peers: readonly number[]): Patience & { readonly slowness: number } {
+    const median = peers.map(one => this.#of(one).slowness).sort((a, b) => a - b)[(peers.length - 1) >> 1]!
+    const slowness = Math.max(this.#of(peer).slowness, median)
+    return { slowness, silenceMs: this.#silenceMs, timeoutMs: this.#silenceMs * 2 ** slowness }
+  }
+
+  /** Notes how long a request on these terms took. */
+  note(peer: number, { slowness, timeoutMs }: ReturnType<Paces['termsFor']>, tookMs: number, isTimeout: boolean): void {
+    const pace = this.#of(peer)
+    pace.restsUntil = performance.now() + restFactor * tookMs
+    // A peer that fell silent says nothing about its link.
+    if (isTimeout) pace.timeout = tookMs >= timeoutMs ? 'slow' : 'silent'
+    else pace.timeout = undefined
+    if (pace.timeout === 'slow') pace.slowness = Math.min(slowness + 1, slownessMost)
+    else if (!isTimeout && tookMs < timeoutMs / 4) pace.slowness = Math.max(pace.slowness - 1, 0)
   }
 }
 
@@ -118,38 +155,21 @@ export class Fetcher {
     attempt: (peer: number, response: FetchResponse) => Attempt | Promise<Attempt>,
     only: number | undefined,
   ): Promise<void> {
-    let slowness = 0
-    let silenceMs = silenceMsFirst
-    const rests = new Rests()
-    const silent = new Set<number>()
+    const paces = new Paces()
     for (let pauseMs = pauseMsFirst; ; ) {
       let hasProgress = false
       const peers = this.#order(preferred, only)
-      // not all of them, because a liar may well answer at once, with nothing
-      if (2 * peers.filter(peer => silent.has(peer)).length > peers.length) {
-        silent.clear()
-        silenceMs = Math.min(silenceMs * 2, silenceMsMost)
-      }
-      for (const peer of rests.inTurn(peers)) {
+      for (const peer of paces.beginRound(peers)) {
         if (this.#stopped || !wanted()) return
-        if (hasProgress && rests.has(peer)) continue
-        const patience = { silenceMs, timeoutMs: silenceMs * 2 ** slowness }
+        if (hasProgress && paces.rests(peer)) continue
+        const terms = paces.termsFor(peer, peers)
         const askedAt = performance.now()
-        const response = await this.#ask(peer, request(slowness), patience)
-        const tookMs = performance.now() - askedAt
-        rests.note(peer, tookMs)
-        if (response === 'timeout') {
-          // A peer that fell silent says nothing about its link.
-          if (tookMs >= patience.timeoutMs) slowness = Math.min(slowness + 1, slownessMost)
-          else silent.add(peer)
-          continue
-        }
-        silent.delete(peer)
+        const response = await this.#ask(peer, request(terms.slowness), terms)
+        paces.note(peer, terms, performance.now() - askedAt, response === 'timeout')
+        if (response === 'timeout') continue
         const outcome = response && (await this.#attempt(peer, response, attempt))
         if (outcome === 'done') return
-        if (outcome !== 'progress') continue
-        hasProgress = true
-        if (tookMs < patience.timeoutMs / 4) slowness = Math.max(slowness - 1, 0)
+        hasProgress ||= outcome === 'progress'
       }
       if (this.#stopped || !wanted()) return
       if (hasProgress) pauseMs = pauseMsFirst

@@ -91,9 +91,11 @@ export class MissingData {
       () => left().length > 0,
       slowness => ({ type: 'records', digests: left().slice(0, limits.fetchRecords / 2 ** slowness) }),
       async (peer, response): Promise<Attempt> => {
+        const before = left().length
         if (response.type === 'records')
           await this.#takeRecords(peer, response.records, bytes => admission.takeProposed(bytes))
-        return left().length === 0 ? 'done' : 'next'
+        const after = left().length
+        return after === 0 ? 'done' : after < before ? 'progress' : 'next'
       },
     )
   }

@@ -34,11 +34,7 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'fetch-within-two-seconds',
     'whatever is fetched has to arrive within two seconds, however much it is',
-    change(
-      fetcher,
-      'const patience = { silenceMs, timeoutMs: silenceMs * 2 ** slowness }',
-      'if (slowness > 0 && BUG) slowness = 0\n        const patience = { silenceMs, timeoutMs: silenceMs * 2 ** slowness }',
-    ),
+    change(fetcher, "if (pace.timeout === 'slow') pace.slowness", "if (pace.timeout === 'slow' && !BUG) pace.slowness"),
     change(
       'node/sync/block-sync.ts',
       'let bytes = runBytesFirst',
