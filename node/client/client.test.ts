@@ -575,14 +575,18 @@ describe('height', () => {
     expect(await client.height()).toBe(1)
   })
 
-  it('is not pulled down by a liar and one that is behind, if they answer first', async () => {
+  it('is not pulled down by a liar and one that is behind, if they connect first', async () => {
     const { net, client } = await setUp()
     net.ledger.take(publication(net).bytes)
     const status = net.ledger.status('validator-0')
     for (const low of net.validators.slice(0, 2))
       low.script = later(0, { type: 'status', status: { ...status, height: 0 } })
-    net.validators[3]!.script = later(50, { type: 'status', status })
-    expect(await client.height()).toBe(1)
+    await net.validators[3]!.stop()
+    await until(() => !client.connections()[3]!.connected)
+    stopClientTimer()
+    const height = client.height()
+    await net.validators[3]!.start()
+    expect(await height).toBe(1)
   })
 })
 

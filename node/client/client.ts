@@ -50,6 +50,7 @@ const status = 0
 class Client implements LedgerClient, RequestContext {
   readonly faults: number
   readonly quorum: number
+  readonly validators: number
   readonly #network: Digest
   readonly #keys: readonly Uint8Array[]
   readonly #check: SignatureCheck = createSignatureCheck()
@@ -79,8 +80,9 @@ class Client implements LedgerClient, RequestContext {
     this.#key = key
     this.#keys = validatorKeys(genesis)
     this.#log = options.log ?? (() => {})
-    this.faults = faultsTolerated(genesis.validators.length)
-    this.quorum = quorumOf(genesis.validators.length)
+    this.validators = genesis.validators.length
+    this.faults = faultsTolerated(this.validators)
+    this.quorum = quorumOf(this.validators)
     this.#fingerprint = options.fingerprint ?? fingerprintOf(genesis, host.peerId)
     this.#book = openAddressBook(
       peersFile,

@@ -65,10 +65,10 @@ export class HeightQuestion extends Question<number> {
    * highest f+1 agree. Accepts f+1 answers if no more come.
    */
   #trySettle(now: number): void {
-    const { faults, quorum } = this.context
+    const { faults, quorum, validators } = this.context
     const heights = [...this.#heights.values()].sort((a, b) => b - a)
     const isAgreed = heights.length >= quorum && heights[0] === heights[faults]
-    const isComplete = isAgreed || this.haveAllAnswered(({ index }) => this.#heights.has(index))
+    const isComplete = isAgreed || heights.length === validators
     if (isComplete || (now >= this.gatherUntil && heights.length > faults)) this.settle(heights[faults]!)
   }
 

@@ -13,6 +13,7 @@ export interface RequestContext {
   /** Byzantine validators that the network tolerates. */
   readonly faults: number
   readonly quorum: number
+  readonly validators: number
   /** Monotonic milliseconds. */
   now(): number
   random(): number
