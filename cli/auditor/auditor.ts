@@ -200,10 +200,8 @@ export class Auditor {
 }
 
 async function openParts(context: Context, client: LedgerClient, database: Database, recover: boolean): Promise<Parts> {
-  const { home, log } = context
-  const members = await MemberBook.open(home.members, database)
-  const failed = (error: unknown): void => log({ kind: 'members', error: String(error) })
-  const follower = await MemberFollower.open(client, members, failed, recover ? blocksAfterLoss : 0)
+  const members = await MemberBook.open(context.home.members, database)
+  const follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
   try {
     return { members, follower, ...(await openOnLedger(context, client)) }
   } catch (error) {

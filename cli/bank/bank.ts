@@ -168,8 +168,7 @@ export class Bank {
     try {
       const { genesis, seed, peersFile, fingerprint } = home
       client = await connectLedger({ genesis, seed, peersFile, fingerprint, log })
-      const failed = (error: unknown): void => log({ kind: 'members', error: String(error) })
-      follower = await MemberFollower.open(client, book, failed, recover ? blocksAfterLoss : 0)
+      follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences(bankSequences)
       bank = new Bank(context, { client, book, follower }, sequences, options)
       await context.write([context.accounts.putStart(bank.#startedAt)])

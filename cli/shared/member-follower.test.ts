@@ -20,6 +20,7 @@ let net: TestNetwork
 let client: LedgerClient
 let database: MemoryDatabase
 const errors: unknown[] = []
+const logged: string[] = []
 const toClose: { close(): Promise<void> }[] = []
 
 beforeEach(async () => {
@@ -38,7 +39,10 @@ afterEach(async () => {
 async function open(): Promise<{ readonly members: Members; readonly book: MemberBook; close(): Promise<void> }> {
   const members = new Members(net.genesis)
   const book = await MemberBook.open(members, database)
-  const follower = await MemberFollower.open(client, book, error => errors.push(error))
+  const follower = await MemberFollower.open(client, book, {
+    log: ({ error }) => logged.push(error),
+    stopOn: error => errors.push(error),
+  })
   const close = async (): Promise<void> => {
     await follower.close()
     await book.close()
@@ -122,10 +126,17 @@ describe('revocations', () => {
         return true
       }
     const opening = open()
-    await vi.waitFor(() => expect(errors.splice(0)[0]).toMatchObject({ code: 'pruned', fields: { digest } }))
+    await vi.waitFor(() => expect(logged.at(-1)).toContain(digest))
     for (const validator of net.validators) validator.script = undefined
     expect((await opening).members.isDead(user)).toBe(true)
-    errors.splice(0)
+  })
+
+  it('stop their owner if they cannot be stored', async () => {
+    const { book } = await open()
+    const failure = new Error('the disk is full')
+    vi.spyOn(book, 'take').mockRejectedValue(failure)
+    await decide(revocation(user))
+    await vi.waitFor(() => expect(errors.splice(0)).toEqual([failure]))
   })
 
   it('do not hold up an end while nobody is connected, nor an opening that ends with the client', async () => {

@@ -9,32 +9,33 @@ import { authorityKinds, type MemberBook } from './member-book.ts'
  */
 export const blocksAfterLoss = 2
 
+/** The party that follows. */
+interface Owner {
+  log(event: { readonly kind: string; readonly error: string }): void
+  stopOn(error: unknown): void
+}
+
 export class MemberFollower {
   readonly #client: LedgerClient
   readonly #book: MemberBook
-  readonly #onError: (error: unknown) => void
+  readonly #owner: Owner
   readonly #closing = new AbortController()
   #following: Promise<void> = Promise.resolve()
 
-  private constructor(client: LedgerClient, book: MemberBook, onError: (error: unknown) => void) {
+  private constructor(client: LedgerClient, book: MemberBook, owner: Owner) {
     this.#client = client
     this.#book = book
-    this.#onError = onError
+    this.#owner = owner
   }
 
   /**
    * Resolves once everything is known up to the height that f+1 validators have reached, and as many blocks `more`,
    * however long that takes.
-   * Close this before the client and the book. `onError` reports later failures: after `pruned` it retries, after any
-   * other it stops learning. Rejects with `stopped` if the client closes, and with the store's errors.
+   * Close this before the client and the book. A later failure stops the owner, which must not go on
+   * serving without hearing of revocations. Rejects with `stopped` if the client closes, and with the store's errors.
    */
-  static async open(
-    client: LedgerClient,
-    book: MemberBook,
-    onError: (error: unknown) => void,
-    more = 0,
-  ): Promise<MemberFollower> {
-    const follower = new MemberFollower(client, book, onError)
+  static async open(client: LedgerClient, book: MemberBook, owner: Owner, more = 0): Promise<MemberFollower> {
+    const follower = new MemberFollower(client, book, owner)
     await follower.#catchUp((await client.height()) + more)
     return follower
   }
@@ -50,7 +51,7 @@ export class MemberFollower {
       note()
       this.#following = this.#follow(note).catch(error => {
         if (this.#closing.signal.aborted) return
-        if (isThere) this.#onError(error)
+        if (isThere) this.#owner.stopOn(error)
         else reject(error)
       })
     })
@@ -58,7 +59,8 @@ export class MemberFollower {
 
   async #follow(onBatch: () => void): Promise<void> {
     const { signal } = this.#closing
-    const asking = { client: this.#client, signal, onMissing: this.#onError }
+    const onMissing = (error: Error): void => this.#owner.log({ kind: 'members', error: String(error) })
+    const asking = { client: this.#client, signal, onMissing }
     for await (const { height, answers } of this.#client.follow(this.#book.height + 1, authorityKinds, signal)) {
       const decided = answers.filter(({ verdict }) => verdict.refusal === undefined)
       const records = await decidedRecords(
