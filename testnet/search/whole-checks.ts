@@ -279,19 +279,26 @@ const decidedSoon: Checker = run => {
 /** Time for an answer's way to its client, and for asking another validator if one goes away; in milliseconds. */
 const answerMs = 500
 
-/** I9: no validator can hold an answer back. Once all honest ones have decided a record, its client knows. */
+/**
+ * I9: no validator can hold an answer back. Once all honest ones have decided a record, its client knows. A probe has only half of the validators,
+ * so after a restart it may have to dial its only honest one again.
+ */
 const answeredSoon: Checker = run => {
   const inquiry = new Inquiry('I9', 'a client has its answer once the honest validators have decided')
   const decided = new Map<string, Map<string, number>>()
   for (const { node, at, records } of honestFinals(run))
     for (const record of records) decided.set(record, (decided.get(record) ?? new Map()).set(node, at))
+  const restarts = [...eventsOf(run, 'life')].filter(
+    ({ node, state }) => state === 'ready' && run.validators.includes(node),
+  )
   const calls = new Map([...eventsOf(run, 'invoke')].map(event => [event.call, event]))
   for (const { call, at } of eventsOf(run, 'return')) {
     const { record, at: askedAt } = calls.get(call)!
     const times = [...(decided.get(record)?.values() ?? [])]
     if (times.length < honestOf(run).length) continue
     inquiry.checked += 1
-    const waited = Math.round(at - Math.max(askedAt, ...times))
+    const dialled = restarts.flatMap(restart => (restart.at < at ? [restart.at + run.redialCapMs] : []))
+    const waited = Math.round(at - Math.max(askedAt, ...times, ...dialled))
     if (waited > answerMs) inquiry.broken(`the answer to record ${brief(record)} took ${waited} ms more`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'answer'))
