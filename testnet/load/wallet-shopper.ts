@@ -25,6 +25,10 @@ const isOpen = ({ state }: PaymentEntry): boolean => state === 'open' || state =
 /** A bank takes one return of a user at a time, so on slow links more would outlast a run. */
 const openReturnsMax = 4
 
+/** Pauses between two attempts, for longer the longer they have gone on: some payments stay open for good. */
+const pauseAfter = (since: number, signal: AbortSignal): Promise<void> =>
+  pause(Math.max(againMs, (performance.now() - since) / 8), signal)
+
 export class WalletShopper extends Shopper {
   readonly wallet: Wallet
   #recovery: Promise<unknown> | undefined
@@ -79,13 +83,14 @@ export class WalletShopper extends Shopper {
 
   /** Waits until a payment is closed, the shopper closes or the time is up. Returns its latest entry. */
   async #lastWordOn(entry: PaymentEntry): Promise<PaymentEntry> {
+    const since = performance.now()
     const { signal } = this.leaving
     let latest = entry
     const endsAt = entry.payment.details.deadline + lastWordMs
     while (isOpen(latest) && !signal.aborted && Date.now() < endsAt) {
       await atMost(endsAt - Date.now(), this.#recover())
       latest = this.wallet.book.store.entry(entry.number) as PaymentEntry
-      if (isOpen(latest)) await pause(againMs, signal)
+      if (isOpen(latest)) await pauseAfter(since, signal)
     }
     return latest
   }
@@ -115,10 +120,11 @@ export class WalletShopper extends Shopper {
 
   /** Recovers until none of these entries is open, or the shopper closes. By default all, including what a crash left. */
   async settle(isMeant: (entry: Entry) => boolean = () => true): Promise<void> {
+    const since = performance.now()
     const { signal } = this.leaving
     while (this.wallet.book.openEntries.some(isMeant) && !signal.aborted) {
       await this.#recover()
-      await pause(againMs, signal)
+      await pauseAfter(since, signal)
     }
   }
 
