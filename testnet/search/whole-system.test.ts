@@ -10,6 +10,7 @@ test.for([
   [172, 'a bank with channels is revoked, and cannot start again'],
   [347, 'validators hold a record with different signatures'],
   [655, 'a consumed token is spent again after its expiry'],
+  [2028, 'all lose power while the auditor is starting'],
   [10608, 'a validator is told to stop while its disk fails'],
 ] as const)('seed %i: %s', async ([seed]) => {
   expect((await runWholeSchedule(seed)).violations).toEqual([])

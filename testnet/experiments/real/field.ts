@@ -142,6 +142,13 @@ export class Field {
     return turn
   }
 
+  /** Resolves at a moment when no work on any of these processes is under way. */
+  async whenIdle(names: readonly string[]): Promise<void> {
+    const turns = names.map(name => this.#turns.get(name))
+    await Promise.all(turns)
+    if (names.some((name, at) => this.#turns.get(name) !== turns[at])) await this.whenIdle(names)
+  }
+
   /** How the process is started from now on; undefined as usual. */
   launchAs(name: string, launch: Launch | undefined): void {
     if (launch) this.#launches.set(name, launch)

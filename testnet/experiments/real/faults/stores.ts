@@ -23,6 +23,8 @@ export const powerLoss: Begin<'powerLoss'> = async (context, action) => {
   const { field, disks } = context
   const nodes = await field.resolve(action.nodes)
   needDisks(context, nodes)
+  // A service that is starting needs the validators. Without them, its start would keep this fault going until it times out.
+  await field.whenIdle(nodes)
   await disks.shutDown(nodes)
   await forAll(nodes, name => field.kill(name))
   return {
