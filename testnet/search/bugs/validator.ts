@@ -147,7 +147,7 @@ export const validatorBugs: readonly PlantedBug[] = [
   ),
   bug(
     'nobody-else-asked',
-    'a client asks no other validator when the one that it asked goes away',
+    'a client asks no other validator when one that it asked goes away',
     change(
       'node/client/submission.ts',
       'super.down(link)\n    this.#replace(link)',
