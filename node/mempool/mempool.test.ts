@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
@@ -127,6 +127,20 @@ describe('choosing', () => {
     expect(mempool.markReady(late.digest)).toBe(false)
     expect(choose(mempool)).toEqual([])
     expect(choose(mempool, roomy, new Set(), start, true)).toEqual([late.digest])
+  })
+
+  it('looks at the rivals for a number once, not for every record that waits behind them', () => {
+    const rivals = (number: number) =>
+      Array.from({ length: 50 }, (_, salt) => record('a', 'publication', number, 'f'.repeat(64), salt))
+    const [first] = chain('a', 1)
+    const mempool = new Mempool()
+    for (const signed of [first!, ...rivals(2), ...rivals(1)]) mempool.add(signed, 's')
+    mempool.withhold(first!.digest)
+    for (const { digest } of rivals(2)) mempool.markReady(digest)
+    const inChain = new Set<Digest>()
+    const asked = vi.spyOn(inChain, 'has')
+    choose(mempool, roomy, inChain)
+    expect(asked.mock.calls.length).toBeLessThan(200)
   })
 
   it('gives every client its share before the oldest fill the rest', () => {

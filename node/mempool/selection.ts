@@ -26,8 +26,8 @@ export interface ProposalLimits extends Omit<BlockLimits, 'quietMs' | 'budget'> 
 export class Selection {
   readonly #chosen = new Map<Digest, Held>()
   readonly #planned = new Map<string, Head>()
-  /** Chosen in order to be refused; whatever builds on them is refused too (E5). */
-  readonly #refused = new Set<Digest>()
+  /** What comes next in each sequence. A client may hold thousands of rivals for one number. */
+  readonly #successors = new Map<string, Held | undefined>()
   readonly #perClient = new Map<Digest, number>()
   readonly #budgets = new Map<Digest, boolean>()
   readonly #used = { bytes: 0, tokens: 0, checks: 0 }
@@ -82,7 +82,7 @@ export class Selection {
     const head = this.#headNow(held)
     const next = held.signed.record.number <= head.number + 1 ? held : this.#successor(held.sequence, head)
     if (next) return next.isWithheld || !this.#hasBudget(next) ? undefined : next
-    return (this.#followsRefused(held) || this.#chain.isRefused(held)) && this.#hasBudget(held) ? held : undefined
+    return (this.#followsChosen(held) || this.#chain.isRefused(held)) && this.#hasBudget(held) ? held : undefined
   }
 
   #hasBudget({ signed }: Held): boolean {
@@ -93,18 +93,21 @@ export class Selection {
   }
 
   /**
-   * A record of another sequence might be refused only after this one has run, which would then wait for a
-   * predecessor (E4).
+   * Execution may refuse what the plan accepts, and so accept its rival. A record gets an answer either way only if
+   * the number right before it has run, in its own sequence (E4, E5).
    */
-  #followsRefused({ signed, sequence }: Held): boolean {
-    const { previous } = signed.record
-    return this.#refused.has(previous) && this.#chosen.get(previous)?.sequence === sequence
+  #followsChosen({ signed: { record }, sequence }: Held): boolean {
+    const previous = this.#chosen.get(record.previous)
+    return previous?.signed.record.number === record.number - 1 && previous.sequence === sequence
   }
 
   #successor(sequence: string, head: Head): Held | undefined {
+    if (this.#successors.has(sequence)) return this.#successors.get(sequence)
     const digests = this.#sequences.get(sequence)?.get(head.number + 1) ?? []
     const following = digests.filter(digest => !this.#isTaken(digest)).map(digest => this.#held.get(digest)!)
-    return following.find(held => held.signed.record.previous === head.digest) ?? following[0]
+    const next = following.find(held => held.signed.record.previous === head.digest) ?? following[0]
+    this.#successors.set(sequence, next)
+    return next
   }
 
   #take(held: Held): number | undefined {
@@ -121,7 +124,7 @@ export class Selection {
     // A record that does not follow the head will be refused, so it does not advance the plan.
     const follows = record.number === head.number + 1 && record.previous === head.digest
     if (follows) this.#planned.set(held.sequence, { number: record.number, digest })
-    else this.#refused.add(digest)
+    this.#successors.delete(held.sequence)
     const { records, bytes: bytesMost, tokens, checks, part } = this.#most
     return part * Math.max(1 / records, bytes / bytesMost, held.tokens / tokens, held.checks / checks)
   }

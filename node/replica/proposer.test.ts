@@ -1,4 +1,5 @@
 // Which records a leader chooses for a proposal.
+import fc from 'fast-check'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
@@ -22,20 +23,22 @@ async function submit(ledger: TestLedger, ...records: readonly SignedRecord[]): 
   })
 }
 
+/** Creates some claim to a channel. */
+function claim(by: 'bank' | 'auditor'): SignedRecord {
+  const { name, certificate } = genesis.members.find(({ role }) => role === by)!
+  const heading = { network: genesisHash(genesis), signer: certificate.fingerprint, ...unnumbered }
+  const body = { kind: 'channelClose', channel: zeroDigest, nonce: 1, claim: { form: 'settle' } } as const
+  return signRecord<ChannelClose>({ ...heading, ...body }, keyOf(name))
+}
+
+const proposal = ({ proposer, executor }: TestLedger) => proposer.build(executor.tip.block.digest, genesis.time)
+
 describe('while blocks do not become final', () => {
   /** Extends the chain by this many blocks with one publication each; returns the last one. */
   async function extend(ledger: TestLedger, blocks: number, tokens: number): Promise<Digest> {
     let last = ''
     for (let i = 0; i < blocks; i++) last = (await ledger.extend([ledger.publication(tokens)])).digest
     return last
-  }
-
-  /** Creates some claim to a channel. */
-  function claim(): SignedRecord {
-    const { name, certificate } = genesis.members.find(({ role }) => role === 'bank')!
-    const heading = { network: genesisHash(genesis), signer: certificate.fingerprint, ...unnumbered }
-    const body = { kind: 'channelClose', channel: zeroDigest, nonce: 1, claim: { form: 'settle' } } as const
-    return signRecord<ChannelClose>({ ...heading, ...body }, keyOf(name))
   }
 
   const isEmpty = (ledger: TestLedger, parent: Digest): boolean =>
@@ -63,23 +66,58 @@ describe('while blocks do not become final', () => {
   it('it proposes claims to channels all the same: their deadlines run on', async () => {
     const ledger = await TestLedger.open(genesis)
     const last = await extend(ledger, limits.unfinalizedBlocks, 1)
-    const [, claimed] = await submit(ledger, ledger.publication(1), claim())
+    const [, claimed] = await submit(ledger, ledger.publication(1), claim('bank'))
     expect(ledger.proposer.build(last, genesis.time)).toEqual([claimed])
   })
 })
 
-it('after invalid proposals of its own, a leader proposes one record at a time, until a proposal is valid', async () => {
-  const ledger = await TestLedger.open(genesis)
-  const { executor, proposer } = ledger
-  const all = await submit(ledger, ledger.publication(1), ledger.publication(1))
-  const build = () => proposer.build(executor.tip.block.digest, genesis.time)
-  expect(build()).toEqual(all)
-  for (const record of [...all, all[0]]) {
-    proposer.ownProposalRefused()
-    expect(build()).toEqual([record])
-  }
-  proposer.ownViewEnded(true)
-  expect(build()).toEqual(all)
+describe('after invalid proposals of its own', () => {
+  it('a leader proposes one record at a time, until a proposal is valid', async () => {
+    const ledger = await TestLedger.open(genesis)
+    const all = await submit(ledger, ledger.publication(1), ledger.publication(1))
+    for (const records of [all, [all[0]], [all[1]], [all[0]]]) {
+      ledger.proposer.ownProposalRefused()
+      expect(proposal(ledger)).toEqual(records)
+    }
+    ledger.proposer.ownViewEnded(true)
+    expect(proposal(ledger)).toEqual(all)
+  })
+
+  it('a client that spoils every other one does not keep another out', async () => {
+    const ledger = await TestLedger.open(genesis)
+    const [published] = await submit(ledger, ledger.publication(1))
+    const claimed = claim('auditor')
+    ledger.mempool.add(claimed, 'claims')
+    ledger.mempool.markReady(claimed.digest)
+    const proposed = [1, 2].flatMap(() => {
+      ledger.proposer.ownViewEnded(true)
+      ledger.proposer.ownProposalRefused()
+      return proposal(ledger)
+    })
+    expect(proposed.sort()).toEqual([published, claimed.digest].sort())
+  })
+})
+
+it("a leader's proposal is valid, however a client numbers and links its records and whichever are refused", async () => {
+  const drawn = fc.record({ number: fc.integer({ min: 1, max: 4 }), after: fc.nat(7), isGood: fc.boolean() })
+  // A decoy that execution refuses, its valid rival, and a record far ahead that names the rival.
+  const decoy = [
+    { number: 1, after: 0, isGood: false },
+    { number: 1, after: 0, isGood: true },
+    { number: 3, after: 2, isGood: true },
+  ]
+  const property = fc.asyncProperty(fc.array(drawn, { minLength: 3, maxLength: 8 }), async plan => {
+    const ledger = await TestLedger.open(genesis)
+    const made = new Map<Digest, SignedRecord>()
+    for (const { number, after, isGood } of plan) {
+      const previous = [zeroDigest, ...made.keys()][after % (made.size + 1)]!
+      const signed = ledger.publication(1, { number, previous, ...(isGood ? {} : { value: 999n }) })
+      made.set(signed.digest, signed)
+    }
+    await submit(ledger, ...made.values())
+    await ledger.extend(proposal(ledger).map(digest => made.get(digest)!))
+  })
+  await fc.assert(property, { numRuns: 30, examples: [[decoy]] })
 })
 
 it('a leader proposes half as much after each view of its own that timed out, never nothing, and as much as before once they do not', async () => {
@@ -87,8 +125,8 @@ it('a leader proposes half as much after each view of its own that timed out, ne
   const records = Array.from({ length: 16 }, () => ledger.publication(1))
   await ledger.hold(records)
   ledger.mempool.newlyReady('publications', { number: 0, digest: zeroDigest })
-  const { executor, proposer } = ledger
-  const proposed = (): number => proposer.build(executor.tip.block.digest, genesis.time).length
+  const { proposer } = ledger
+  const proposed = (): number => proposal(ledger).length
   const { proposalRecords } = genesis.limits
   expect(proposed()).toBe(16)
   for (let most = proposalRecords / 2; most >= proposalRecords / 64; most /= 2) {

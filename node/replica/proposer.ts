@@ -25,6 +25,8 @@ export class Proposer {
   #share = 1
   /** Consecutive proposals of this node that were invalid. */
   #invalid = 0
+  /** All of them so far. It says whose turn it is, so that no client is always first after one. */
+  #turn = 0
 
   constructor(options: ProposerOptions) {
     this.#options = options
@@ -62,10 +64,17 @@ export class Proposer {
       // Dispute windows run on meanwhile, and claims are small.
       isHeldUp ? ({ signed }) => signed.record.kind === 'channelClose' : undefined,
     )
-    const records = this.#withinChecks(chosen, branch.rehearsal(now))
-    if (this.#invalid === 0) return records
-    const turn = (this.#invalid - 1) % records.length
-    return records.slice(turn, turn + 1)
+    return this.#withinChecks(this.#invalid === 0 ? chosen : this.#inTurn(chosen), branch.rehearsal(now))
+  }
+
+  /** Returns the records of one client, or a single one of them once every client has had its turn. */
+  #inTurn(chosen: readonly Digest[]): readonly Digest[] {
+    const signerOf = (digest: Digest): Digest => this.#options.mempool.get(digest)!.signed.record.signer
+    const clients = [...new Set(chosen.map(signerOf))].sort()
+    const own = chosen.filter(digest => signerOf(digest) === clients[this.#turn % clients.length])
+    const round = Math.floor((this.#invalid - 1) / clients.length)
+    const at = (round - 1) % own.length
+    return round === 0 ? own : own.slice(at, at + 1)
   }
 
   /**
@@ -106,10 +115,11 @@ export class Proposer {
   }
 
   /**
-   * Nothing in a mempool should make a proposal invalid. If it happens all the same, this node proposes single
-   * records, a different one each time, until a proposal is notarized. So no record can stop the ledger for good.
+   * Nothing in a mempool should make a proposal invalid. If it happens all the same, clients take turns until
+   * a proposal is notarized. So no record can stop the ledger for good, or keep another client out of it.
    */
   ownProposalRefused(): void {
     this.#invalid += 1
+    this.#turn += 1
   }
 }

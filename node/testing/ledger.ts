@@ -56,8 +56,8 @@ export class TestLedger {
     return this.executor.tip.block.header.height
   }
 
-  /** Creates the bank's next publication, with this many tokens. */
-  publication(tokens: number): SignedRecord {
+  /** Creates the bank's next publication, with this many tokens and these other fields. */
+  publication(tokens: number, changed: Partial<Publication> = {}): SignedRecord {
     const { genesis } = this
     const times = { issuedAt: genesis.time, payBy: genesis.time + 1_000_000, expiry: genesis.time + 2_000_000 }
     const bank = genesis.members.find(({ role }) => role === 'bank')!
@@ -65,7 +65,7 @@ export class TestLedger {
     const links = { number: this.#lastRecord.number + 1, previous: this.#lastRecord.digest }
     const hashes = new Uint8Array(tokens * 32).fill(links.number)
     const body = { kind: 'publication' as const, value: bank.tokenValue, ...times, hashes }
-    const signed = signRecord<Publication>({ ...heading, ...links, ...body }, keyOf(bank.name))
+    const signed = signRecord<Publication>({ ...heading, ...links, ...body, ...changed }, keyOf(bank.name))
     this.#lastRecord = { number: links.number, digest: signed.digest }
     return signed
   }

@@ -82,11 +82,7 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'refused-of-another-sequence',
     'a record is proposed because it follows a refused one of another sequence',
-    change(
-      selection,
-      'this.#chosen.get(previous)?.sequence === sequence',
-      '(this.#chosen.get(previous)?.sequence === sequence || BUG)',
-    ),
+    change(selection, 'previous.sequence === sequence', '(previous.sequence === sequence || BUG)'),
   ),
   bug(
     'refused-proposed-again',
