@@ -67,6 +67,7 @@ export class ConsensusLoop {
   #running = false
   #stopped = false
   #idle: (() => void)[] = []
+  #written: Promise<void> | undefined
 
   constructor(ports: LoopPorts) {
     this.#ports = ports
@@ -102,6 +103,17 @@ export class ConsensusLoop {
   runExclusive(task: Exclusive): void {
     this.#exclusive.push(task)
     this.#wake()
+  }
+
+  /**
+   * Waits until all that the core has signed so far is on disk; false if the loop ends instead. What is read from the
+   * core between two steps may be sent only after that (S4).
+   */
+  isWritten(): Promise<boolean> {
+    return Promise.resolve(this.#written).then(
+      () => !this.#stopped,
+      () => false,
+    )
   }
 
   /** Stops after the current turn; waiting inputs are dropped. */
@@ -170,6 +182,7 @@ export class ConsensusLoop {
     }
     // Clients need not wait for this disk: what the certificate's signers rely on is on theirs.
     const written = urgent ? this.#ports.write([...this.#later.splice(0), ...operations]) : undefined
+    this.#written = written
     try {
       if (isProvable) for (const commit of commits) commit.provable()
     } finally {

@@ -342,6 +342,8 @@ export class Replica {
       certificates: view => machine.certificates(view),
       heldVotes: validator => machine.heldVotes(validator),
     })
+    // A certificate may hold a vote of this node that is still being written.
+    if (response.type === 'certificates' && !(await this.#loop.isWritten())) return { ...response, certificates: [] }
     return answer?.(request, response, from) ?? response
   }
 
