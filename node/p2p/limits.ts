@@ -58,8 +58,9 @@ export const networkLimits = {
   /** Bytes and frames that may wait for one peer on a direct stream; above that, the link is cut. */
   linkQueueBytes: 16 * MiB,
   linkQueueFrames: 65_536,
-  /** Frames of one direct stream whose handlers have not finished. */
-  linkInFlight: 256,
+  /** The part of the time that one validator's frames may take here, and how long they may take without a pause. */
+  peerTimeShare: 1 / 4,
+  peerBurstMs: 50,
 
   /** Bytes of a request. */
   requestBytes: 64 * KiB,

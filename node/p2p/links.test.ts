@@ -64,6 +64,8 @@ async function pair(options: Parameters<typeof createNode>[2] = {}): Promise<[No
   return [a, b]
 }
 
+const workFor = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
+
 describe('links', () => {
   it('carry 10,000 frames each way, whole and in order', async () => {
     const [a, b] = await pair()
@@ -168,12 +170,22 @@ describe('links', () => {
     expect(a.host.connectedPeers()).toEqual([])
   })
 
+  it('give a peer whose frames take long a quarter of the time', async () => {
+    const times: number[] = []
+    const onFrame = (): void => {
+      times.push(performance.now())
+      workFor(5)
+    }
+    const [a, b] = await pair({ links: { onFrame } })
+    for (let frame = 0; frame < 41; frame++) a.links.send(b.host.peerId, Uint8Array.of(1))
+    await until(() => times.length === 41)
+    // 200 ms of work, 50 of them as a burst
+    expect(times.at(-1)! - times[0]!).toBeGreaterThan(550)
+  })
+
   it('are cut when the peer reads too slowly, with bounded memory, and come back', async () => {
-    let release = (): void => {}
-    const stuck = new Promise<void>(resolve => {
-      release = resolve
-    })
-    const [a, b] = await pair({ links: { onFrame: () => stuck } })
+    let busyMs = 50
+    const [a, b] = await pair({ links: { onFrame: () => workFor(busyMs) } })
     const frame = new Uint8Array(256 * 1024)
     let sent = 0
     let buffered = 0
@@ -187,7 +199,7 @@ describe('links', () => {
     expect(a.links.overflows()).toBe(1)
     // what the queue, the window and the handlers hold, which is far less than the 1,000 frames offered
     expect(buffered).toBeLessThanOrEqual(16 * 1024 * 1024)
-    release()
+    busyMs = 0
     await until(() => a.ups.length === 2)
     expect(a.links.send(b.host.peerId, Uint8Array.of(1))).toBe(true)
   })

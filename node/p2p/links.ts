@@ -7,16 +7,17 @@ import { FramedStream, isPeersFault, type StreamEnd } from './framed-stream.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { createOutgoing } from './outgoing.ts'
+import { TimeShares } from './time-shares.ts'
 
 export interface LinksOptions {
   host: Host
   /** Uniform in [0, 1). */
   random: () => number
   /**
-   * Handles one frame from a peer, in order. Unsettled promises slow the peer down once there are many. If it throws,
-   * the stream is cut and the peer loses points.
+   * Handles one frame from a peer, in order. The time that it takes counts against the peer's share. If it throws, the
+   * stream is cut and the peer loses points.
    */
-  onFrame: (peerId: string, frame: Uint8Array) => void | Promise<void>
+  onFrame: (peerId: string, frame: Uint8Array) => void
   /** From now on, `send` reaches this peer. Anything sent before may have been lost. */
   onLinkUp?: (peerId: string) => void
   onLinkDown?: (peerId: string, end: StreamEnd) => void
@@ -43,6 +44,7 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
   const { queueBytesMax = networkLimits.linkQueueBytes, queueFramesMax = networkLimits.linkQueueFrames } = options
   const protocol = host.protocol('link')
   const incoming = new Map<string, FramedStream>()
+  const shares = new TimeShares()
   let overflows = 0
 
   await host.handle(protocol, ['validator'], (raw, peerId) => {
@@ -50,8 +52,7 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
       frameBytesMax,
       queueBytesMax: 0,
       queueFramesMax: 0,
-      inFlightMax: networkLimits.linkInFlight,
-      onFrame: frame => options.onFrame(peerId, frame),
+      onFrame: frame => shares.run(peerId, () => options.onFrame(peerId, frame)),
       onEnd(end, error) {
         if (incoming.get(peerId) === stream) incoming.delete(peerId)
         if (isPeersFault(end) || end === 'handler') {
