@@ -13,6 +13,7 @@ import { createLibp2p } from 'libp2p'
 import { concatBytes } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { withGuard } from './guarded-muxer.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
@@ -126,16 +127,18 @@ function createNode(
       withJoinedWrites(noise({ prologueBytes: new TextEncoder().encode(`mupib/${options.networkTag}`) })),
     ],
     streamMuxers: [
-      yamux({
-        keepAliveInterval: networkLimits.pingIntervalMs,
-        maxInboundStreams: networkLimits.streamsPerConnection,
-        maxOutboundStreams: networkLimits.streamsPerConnection,
-        maxEarlyStreams: networkLimits.streamsPerConnection,
-        streamOptions: {
-          maxStreamWindowSize: networkLimits.streamWindowBytes,
-          maxReadBufferLength: networkLimits.streamReadBytes,
-        },
-      }),
+      withGuard(
+        yamux({
+          keepAliveInterval: networkLimits.pingIntervalMs,
+          maxInboundStreams: networkLimits.streamsPerConnection,
+          maxOutboundStreams: networkLimits.streamsPerConnection,
+          maxEarlyStreams: networkLimits.streamsPerConnection,
+          streamOptions: {
+            maxStreamWindowSize: networkLimits.streamWindowBytes,
+            maxReadBufferLength: networkLimits.streamReadBytes,
+          },
+        }),
+      ),
     ],
     connectionManager: {
       maxConnections: networkLimits.connections,

@@ -33,6 +33,13 @@ export const networkLimits = {
   streamWindowBytes: 2 * MiB,
   /** Unread bytes at which a stream is reset. Above the window, so only a peer that ignores the window reaches it. */
   streamReadBytes: 4 * MiB,
+  /** Encrypted packets, of 64 KiB at most, in which one frame of the muxer may come: twice a whole window. */
+  packetsPerFrame: 64,
+  /** Frames that the muxer may queue while the peer reads nothing. Streams wait then, so these are its own replies. */
+  unsentFrames: 4_096,
+  /** The part of the time that a peer may take with one protocol, and how long it may take without a pause. */
+  peerTimeShare: 1 / 4,
+  peerBurstMs: 50,
 
   /** Dials that one redialer makes at once, and how long a slow one may keep others waiting. */
   redialParallel: 8,
@@ -58,15 +65,14 @@ export const networkLimits = {
   /** Bytes and frames that may wait for one peer on a direct stream; above that, the link is cut. */
   linkQueueBytes: 16 * MiB,
   linkQueueFrames: 65_536,
-  /** The part of the time that one validator's frames may take here, and how long they may take without a pause. */
-  peerTimeShare: 1 / 4,
-  peerBurstMs: 50,
 
   /** Bytes of a request. */
   requestBytes: 64 * KiB,
   /** Requests of one peer, and of all peers, that are being answered. */
   requestsPerPeer: 4,
   requestsTotal: 32,
+  /** The most that one step of an answer counts against the peer's time. */
+  requestChargeMs: 250,
   /** Own requests to one peer that wait for an answer. */
   requestsOutgoing: 256,
 
@@ -95,6 +101,8 @@ export const networkLimits = {
   /** Bytes and messages being validated; above that, messages are ignored. */
   gossipValidatingBytes: 32 * MiB,
   gossipValidatingMessages: 4_096,
+  /** How far a peer may be beyond its share of the time before its gossip stream is cut. */
+  gossipBurstMs: 500,
   /** Time between two attempts to restore a lost gossip stream. */
   gossipRestoreMs: 3_000,
 

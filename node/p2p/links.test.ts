@@ -12,6 +12,7 @@ import {
   type TestHost,
   until,
   validators,
+  workFor,
 } from '../testing/p2p.ts'
 import { encodeFrames } from './frames.ts'
 import type { Host, PeerRole } from './host.ts'
@@ -63,8 +64,6 @@ async function pair(options: Parameters<typeof createNode>[2] = {}): Promise<[No
   await until(() => a.links.linkedPeers().length === 1 && b.links.linkedPeers().length === 1)
   return [a, b]
 }
-
-const workFor = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 
 describe('links', () => {
   it('carry 10,000 frames each way, whole and in order', async () => {

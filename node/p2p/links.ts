@@ -52,7 +52,12 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
       frameBytesMax,
       queueBytesMax: 0,
       queueFramesMax: 0,
-      onFrame: frame => shares.run(peerId, () => options.onFrame(peerId, frame)),
+      onFrame(frame) {
+        const begun = performance.now()
+        options.onFrame(peerId, frame)
+        shares.chargeSince(peerId, begun, networkLimits.peerBurstMs)
+        return shares.rest(peerId)
+      },
       onEnd(end, error) {
         if (incoming.get(peerId) === stream) incoming.delete(peerId)
         if (isPeersFault(end) || end === 'handler') {

@@ -1,5 +1,5 @@
-// Keeps each peer to a share of this thread's time. A validator can sign any number of votes that all look like news,
-// so counting its mistakes is not enough.
+// Keeps each peer to a share of this thread's time. A peer can send any number of valid messages that cost more here
+// than there, so counting its mistakes is not enough.
 import { setTimeout as pause } from 'node:timers/promises'
 import { networkLimits } from './limits.ts'
 
@@ -10,16 +10,26 @@ export class TimeShares {
   /** When each peer's work so far would be done at its share, by the monotonic clock. */
   readonly #dueAt = new Map<string, number>()
 
-  /** Runs a task at once. Returns a promise only if the peer has to wait before its next one. */
-  run(peerId: string, task: () => void): Promise<void> | undefined {
-    const begun = performance.now()
-    task()
+  /** Counts work that was done for a peer. It began at `begun`, if it was timed. */
+  charge(peerId: string, workMs: number, begun = performance.now()): void {
+    this.#dueAt.set(peerId, Math.max(this.#dueAt.get(peerId) ?? 0, begun) + workMs / peerTimeShare)
+  }
+
+  /** Counts the time since `begun`, but at most `mostMs`: the process may have been suspended. Returns the time now. */
+  chargeSince(peerId: string, begun: number, mostMs: number): number {
     const now = performance.now()
-    // the process may have been suspended meanwhile
-    const tookMs = Math.min(now - begun, peerBurstMs)
-    const dueAt = Math.max(this.#dueAt.get(peerId) ?? 0, begun) + tookMs / peerTimeShare
-    this.#dueAt.set(peerId, dueAt)
-    const waitMs = dueAt - now - peerBurstMs / peerTimeShare
-    return waitMs > 0 ? pause(waitMs, undefined, { ref: false }) : undefined
+    this.charge(peerId, Math.min(now - begun, mostMs), begun)
+    return now
+  }
+
+  /** Returns the milliseconds until the peer is within its share again; at most 0 if it is. */
+  waitMs(peerId: string): number {
+    return (this.#dueAt.get(peerId) ?? 0) - performance.now() - peerBurstMs / peerTimeShare
+  }
+
+  /** Returns a promise only if the peer has to wait. */
+  rest(peerId: string): Promise<void> | undefined {
+    const waitMs = this.waitMs(peerId)
+    return waitMs > 0 ? pause(waitMs, undefined, { ref: false }).then(() => this.rest(peerId)) : undefined
   }
 }

@@ -68,6 +68,9 @@ export async function until(condition: () => boolean, timeout = 20_000): Promise
   )
 }
 
+/** Keeps the thread to itself for this many milliseconds. */
+export const workFor = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
+
 /** A frame that carries a number. */
 export function numbered(number: number, byteLength = 4): Uint8Array {
   const frame = new Uint8Array(byteLength)

@@ -1,0 +1,69 @@
+// yamux trusts its peer: it collects a frame of any length before it looks at the stream's window, answers every ping
+// although nobody reads the answers, and handles frames as fast as they come. All that happens below our protocols and
+// their limits.
+import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
+import { networkLimits } from './limits.ts'
+import { TimeShares } from './time-shares.ts'
+
+/** What a connection of Noise 17 and a muxer of yamux 8 have beyond libp2p's interfaces. */
+interface Decrypting {
+  readonly readStatus: string
+  onData(packet: unknown): void
+}
+interface Framing {
+  handleFrame(frame: { readonly header: { readonly flag: number } }): void
+  send(frame: unknown): boolean
+}
+
+/** The flag of pings and new streams. */
+const syn = 1
+
+/** What they cost, in milliseconds. Timing them would include the handlers of our protocols. */
+const prices = { packet: 0.01, frame: 0.01, syn: 0.5 } as const
+
+function guard(connection: MessageStream & Decrypting, muxer: Framing): void {
+  const shares = new TimeShares()
+  let packets = 0
+  let unsent = 0
+
+  const onData = connection.onData.bind(connection)
+  connection.onData = packet => {
+    if (++packets > networkLimits.packetsPerFrame) return connection.abort(new Error('a frame without an end'))
+    shares.charge('', prices.packet)
+    onData(packet)
+    const rest = connection.readStatus === 'readable' ? shares.rest('') : undefined
+    if (!rest) return
+    connection.pause()
+    // it may have closed meanwhile
+    rest.then(() => connection.resume()).catch(() => {})
+  }
+
+  const handleFrame = muxer.handleFrame.bind(muxer)
+  muxer.handleFrame = frame => {
+    packets = 0
+    shares.charge('', frame.header.flag & syn ? prices.syn : prices.frame)
+    handleFrame(frame)
+  }
+
+  const send = muxer.send.bind(muxer)
+  muxer.send = frame => {
+    unsent = connection.writableNeedsDrain ? unsent + 1 : 0
+    if (unsent > networkLimits.unsentFrames) connection.abort(new Error('the peer asks without reading'))
+    return send(frame)
+  }
+}
+
+/** Wraps yamux so that no peer can fill the memory or keep the thread busy through it. */
+export function withGuard(create: () => StreamMuxerFactory): () => StreamMuxerFactory {
+  return () => {
+    const factory = create()
+    return {
+      protocol: factory.protocol,
+      createStreamMuxer(connection) {
+        const muxer = factory.createStreamMuxer(connection)
+        guard(connection as MessageStream & Decrypting, muxer as unknown as Framing)
+        return muxer
+      },
+    }
+  }
+}
