@@ -9,6 +9,7 @@ import {
   type TestHost,
   until,
   validators,
+  workFor,
 } from '../testing/p2p.ts'
 import { createGossip, type Gossip } from './gossip.ts'
 import type { PeerRole } from './host.ts'
@@ -154,14 +155,27 @@ describe('gossip', () => {
   it('outlives garbage and an oversized message on its streams', async () => {
     const [a, b, c] = (await network(3)) as [Node, Node, Node]
     const oversized = Uint8Array.of(0xff, 0xff, 0xff, 0x7f, 1, 2, 3)
-    for (const bytes of [new Uint8Array(100_000).fill(0xff), oversized]) {
-      const raw = await a.host.connections(b.host.peerId)[0]!.newStream(['/meshsub/1.2.0'])
+    for (const [at, bytes] of [new Uint8Array(100_000).fill(0xff), oversized].entries()) {
+      const raw = await a.host.connections([b, c][at]!.host.peerId)[0]!.newStream(['/meshsub/1.2.0'])
       raw.send(bytes)
     }
     await until(() => {
       c.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(16)))
-      return b.received.length > 2 && a.received.length > 2
+      return b.received.length > 2
     })
+  })
+
+  it('cuts the stream of a peer whose messages take more than its share of the time', async () => {
+    const [a, b] = (await network(2)) as [Node, Node]
+    b.gossip.setValidator('blocks', () => {
+      workFor(100)
+      return 'ignore'
+    })
+    await until(() => {
+      a.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(16)))
+      return b.gossip.subscribers('blocks').length === 0
+    })
+    expect(b.host.isConnected(a.host.peerId)).toBe(true)
   })
 
   it('restores a stream that was lost while the connection stands', async () => {

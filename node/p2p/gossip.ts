@@ -8,6 +8,7 @@ import { type Connection, type Stream, start, stop } from '@libp2p/interface'
 import { MupibError } from '../../proto/errors.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
+import { TimeShares } from './time-shares.ts'
 
 /** `accept`: deliver and pass on; `ignore`: neither; `reject`: neither, and the sender loses points. */
 export type Verdict = 'accept' | 'ignore' | 'reject'
@@ -93,12 +94,32 @@ function toMessageId(topic: string, data: Uint8Array): Uint8Array {
 }
 
 /**
+ * Ends a stream whose peer has taken more than its share of the time. Control messages reach no validator of ours, and
+ * gossipsub handles them in microtasks, so the time is taken until those are done.
+ */
+function limitTime(stream: Stream, peerId: string, shares: TimeShares): void {
+  let isTiming = false
+  stream.addEventListener('message', () => {
+    if (isTiming) return
+    isTiming = true
+    const begun = performance.now()
+    const end = (): void => {
+      isTiming = false
+      shares.chargeSince(peerId, begun, networkLimits.gossipRestoreMs)
+      if (shares.waitMs(peerId) > networkLimits.gossipBurstMs) stream.abort(new Error('too much gossip'))
+    }
+    queueMicrotask(() => process.nextTick(end))
+  })
+}
+
+/**
  * Sits between gossipsub and libp2p's registrar. Gossipsub waits for identify to report that a peer supports it, and
  * never renews a stream that was lost while the connection remained. Here every validator is known to support it, so
  * gossipsub is told directly, and again after a loss.
  */
 function createRegistrar(host: Host) {
   let topology: Topology | undefined
+  const shares = new TimeShares()
   const unsupported = (): never => {
     throw new MupibError('bug', 'gossipsub asked for a part of the registrar that it is not given')
   }
@@ -108,10 +129,14 @@ function createRegistrar(host: Host) {
         protocol,
         (stream: Stream, connection: Connection) => {
           const peerId = connection.remotePeer.toString()
-          if (host.roleOf(peerId) === 'validator') return handler(stream, connection)
-          stream.abort(new Error('gossip is for validators'))
-          host.penalize(peerId, networkLimits.penaltyWrongRole, 'gossip_wrong_role')
-          return undefined
+          if (host.roleOf(peerId) !== 'validator') {
+            stream.abort(new Error('gossip is for validators'))
+            return host.penalize(peerId, networkLimits.penaltyWrongRole, 'gossip_wrong_role')
+          }
+          if (shares.waitMs(peerId) > 0) return stream.abort(new Error('too much gossip'))
+          const handled = handler(stream, connection)
+          limitTime(stream, peerId, shares)
+          return handled
         },
         options,
       ),
@@ -169,6 +194,8 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     // Whoever has a record does not pass it on anyway (see the validator's answer), so nobody has to be told not to.
     idontwantMinDataSize: Number.MAX_SAFE_INTEGER,
     tagMeshPeers: false,
+    // one, and the one that it replaces; each may complete a frame before its time is counted
+    maxInboundStreams: 2,
     // with up to 7 validators all are neighbours; 31 reach each other in two hops
     D: 6,
     Dlo: 4,
@@ -180,6 +207,16 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     allowedTopics: [...shortNames.keys()],
     maxInboundDataLength: messageBytesMax + (networkLimits.gossipFrameBytes - networkLimits.gossipMessageBytes),
     maxOutboundBufferSize: networkLimits.gossipCutBytes,
+    // The defaults let one frame decode into 600,000 objects. Honest peers send one list of ids for each topic.
+    decodeRpcLimits: {
+      maxSubscriptions: 16,
+      maxMessages: 1_024,
+      maxControlMessages: 8,
+      maxIhaveMessageIDs: 5_000,
+      maxIwantMessageIDs: 5_000,
+      maxIdontwantMessageIDs: 0,
+      maxPeerInfos: 0,
+    },
     scoreParams: scoring([...shortNames.keys()]),
     scoreThresholds: { gossipThreshold: -10, publishThreshold: -50, graylistThreshold: -80 },
   })({

@@ -10,6 +10,7 @@ import {
   type TestHost,
   until,
   validators,
+  workFor,
 } from '../testing/p2p.ts'
 import { FramedStream } from './framed-stream.ts'
 import type { Host, PeerRole } from './host.ts'
@@ -51,6 +52,19 @@ describe('requests', () => {
     expect(answers.map(answer => answer.byteLength)).toEqual(sizes)
     expect(answers.every((answer, index) => answer.every(byte => byte === sizes[index]! % 256))).toBe(true)
   }, 20_000)
+
+  it('that are expensive to answer leave the thread to others in between', async () => {
+    let inARow = 0
+    let most = 0
+    const { requests, to } = await pair(async (_peerId, request) => {
+      most = Math.max(most, ++inARow)
+      setImmediate(() => (inARow = 0))
+      workFor(20)
+      return request
+    })
+    await Promise.all(Array.from({ length: 12 }, (_, number) => requests.request(to, numbered(number), generous)))
+    expect(most).toBeLessThanOrEqual(4)
+  })
 
   it('time out, and a late answer disturbs nothing', async () => {
     let release = (): void => {}

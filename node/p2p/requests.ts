@@ -8,6 +8,7 @@ import { FramedStream, isPeersFault } from './framed-stream.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { createOutgoing } from './outgoing.ts'
+import { TimeShares } from './time-shares.ts'
 
 const kinds = { request: 0, answer: 1, refusal: 2 } as const
 const headerBytes = 5
@@ -102,6 +103,21 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
   // A stream's limit is not enough: a peer can replace its stream while the requests of the old one still run.
   const peerGates = new Map<string, ReturnType<typeof createGate>>()
 
+  const shares = new TimeShares()
+
+  const compute = async (peerId: string, stream: FramedStream, request: Uint8Array): Promise<Uint8Array> => {
+    // Requests that rested together must not all go on: the first may use up the share again.
+    while (shares.waitMs(peerId) > 0) await shares.rest(peerId)
+    return gate(async () => {
+      if (!stream.isOpen) return new Uint8Array()
+      const begun = performance.now()
+      const response = options.onRequest(peerId, request)
+      // Most answers are read at once, and the peer's next request follows in the same tick.
+      const rest = shares.chargeSince(peerId, begun, networkLimits.requestChargeMs)
+      return response.finally(() => shares.chargeSince(peerId, rest, networkLimits.requestChargeMs))
+    })
+  }
+
   const answer = async (peerId: string, stream: FramedStream, frame: Uint8Array): Promise<void> => {
     const { id, kind, view } = header(frame)
     if (kind !== kinds.request || frame.byteLength < requestHeaderBytes)
@@ -112,9 +128,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
     const responseBytesMax = Math.min(view.getUint32(headerBytes), limits.fetchBytes)
     let reply: Uint8Array
     try {
-      const response = await peerGates.get(peerId)!(() =>
-        gate(async () => (stream.isOpen ? options.onRequest(peerId, request) : new Uint8Array())),
-      )
+      const response = await peerGates.get(peerId)!(() => compute(peerId, stream, request))
       reply =
         response.byteLength <= responseBytesMax ? encode(id, kinds.answer, response) : encodeRefusal(id, 'too_large')
     } catch (error) {
