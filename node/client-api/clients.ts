@@ -78,7 +78,11 @@ export class Clients {
     const client: Client = { session, follows: new Map(), following: 0, waits: new Map(), waiting: 0 }
     this.#clients.add(client)
     return {
-      onFrame: frame => this.#ports.inbox.run(session.peerId, () => this.#handle(client, decodeClientFrame(frame))),
+      onFrame: frame =>
+        this.#ports.inbox.run(session.peerId, () =>
+          // A session that has ended no longer counts against its client, which could queue work without limit.
+          session.isOpen ? this.#handle(client, decodeClientFrame(frame)) : undefined,
+        ),
       onClose: () => this.#forget(client),
     }
   }
@@ -182,8 +186,6 @@ export class Clients {
   }
 
   #wait(client: Client, digest: Digest, id: number): void {
-    // The session may have ended while the request waited its turn.
-    if (!this.#clients.has(client)) return
     const ids = client.waits.get(digest) ?? new Set<number>()
     if (ids.has(id)) return
     if (client.waiting >= networkLimits.sessionWaits)
