@@ -165,13 +165,16 @@ export class Executor {
     if (known) return { type: 'executed', digest, outcome: known.outcome }
     const records: SignedRecord[] = []
     const missing = new Set<Digest>()
+    let bytes = 0
     for (const record of block.records) {
       const found = this.record(record)
       if (found) records.push(found)
       else missing.add(record)
+      bytes += found ? countedBytes(found) : 0
+      // A leader may name a thousand of the largest records that the store holds.
+      if (bytes > this.most.bytes) return unexecutable(digest, 'its records are too large')
     }
     if (missing.size === 0) return this.#run(block, records)
-    const bytes = records.reduce((sum, record) => sum + countedBytes(record), 0)
     this.#waiting.set(digest, { block, missing, bytes })
     this.#options.missing(block, [...missing])
     return undefined

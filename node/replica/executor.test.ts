@@ -1,0 +1,18 @@
+import { expect, it, vi } from 'vitest'
+import { createBlock } from '../../proto/chain.ts'
+import { limits } from '../../proto/limits.ts'
+import { testGenesis } from '../../proto/testing/fixtures.ts'
+import { TestLedger } from '../testing/ledger.ts'
+
+it('reads no more records for a block than a block may hold', async () => {
+  const ledger = await TestLedger.open(await testGenesis())
+  const { executor } = ledger
+  const records = Array.from({ length: 20 }, () => ledger.publication(limits.publicationTokens))
+  await ledger.hold(records)
+  const { block, outcome } = executor.tip
+  const header = { ...block.header, height: 1, view: 1, parent: block.digest, parentOutcome: outcome }
+  const read = vi.spyOn(executor, 'record')
+  const digests = records.map(({ digest }) => digest)
+  expect(executor.execute(createBlock(header, digests))).toMatchObject({ type: 'unexecutable' })
+  expect(read.mock.calls.length).toBeLessThanOrEqual(1 + limits.proposalBytes / records[0]!.bytes.length)
+})
