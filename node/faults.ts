@@ -2,7 +2,7 @@
 import { type ErrorCode, MupibError } from '../proto/errors.ts'
 import { CorruptionError } from './storage/errors.ts'
 
-const senders: ReadonlySet<ErrorCode> = new Set([
+const senders = [
   'malformed',
   'too_large',
   'trailing_bytes',
@@ -16,13 +16,17 @@ const senders: ReadonlySet<ErrorCode> = new Set([
   'trust_terms',
   'times',
   'token_value',
-])
+  'channel_terms',
+] as const satisfies readonly ErrorCode[]
+
+/** The code of an error that an honest sender never causes. */
+export type SendersFault = (typeof senders)[number]
 
 /** Returns the code of an error; `bug` for anything unforeseen. */
 export const codeOf = (error: unknown): ErrorCode => (error instanceof MupibError ? error.code : 'bug')
 
 /** Returns true for errors that an honest sender never causes. */
-export const isSendersFault = (code: ErrorCode): boolean => senders.has(code)
+export const isSendersFault = (code: ErrorCode): boolean => senders.includes(code as SendersFault)
 
 const ofTheMoment: ReadonlySet<ErrorCode> = new Set([
   'unknown_signer',

@@ -2,7 +2,7 @@
 // execution relies on it.
 import { Writer } from '../../proto/bytes.ts'
 import { termsFault } from '../../proto/channel/terms.ts'
-import { type ErrorCode, MupibError } from '../../proto/errors.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { PackedPayments } from '../../proto/packed-payments.ts'
@@ -17,8 +17,9 @@ import {
   type SignedRecord,
 } from '../../proto/records.ts'
 import { groupBytes, type Payment, returnInformation, type TokenGroup, writeGroup } from '../../proto/token.ts'
+import type { SendersFault } from '../faults.ts'
 
-function fail(code: ErrorCode, field: string, message: string, hint: string): never {
+function fail(code: SendersFault, field: string, message: string, hint: string): never {
   throw new MupibError(code, message, { hint, field })
 }
 
