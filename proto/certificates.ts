@@ -1,6 +1,7 @@
 // X.509 certificates (RFC 5280) with Ed25519 keys (RFC 8410). The authority is the root; under it are banks,
 // auditors, vendors, users and validators. An extension of our own holds the role, and the subject's OU repeats it
 // for people and openssl. This file reads them (docs/decisions/certificate-reader.md); issuing.ts writes them.
+
 import { bytesEqual, toHex, toLatin1 } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import type { Genesis } from './genesis.ts'
@@ -10,6 +11,7 @@ import { limits } from './limits.ts'
 import { derToPem, pemToDer } from './pem.ts'
 import { publicKeyFault } from './public-key.ts'
 import { type CertificateFacts, isName, type Role, roles } from './records.ts'
+import { isoTime } from './time.ts'
 
 /**
  * Our extension: a UTF8String with the role. The arc is RFC 5612's example number; the extension is not critical, so
@@ -66,8 +68,7 @@ export function checkIssuer(certificate: Certificate, roots: readonly Certificat
   )
   if (!root) refuse(`that of ${certificate.name}, which no root certificate issued`)
   for (const { name, facts } of atMs === undefined ? [] : [certificate, root])
-    if (atMs! < facts.notBefore || atMs! > facts.notAfter)
-      refuse(`that of ${name}, not valid at ${new Date(atMs!).toISOString()}`)
+    if (atMs! < facts.notBefore || atMs! > facts.notAfter) refuse(`that of ${name}, not valid at ${isoTime(atMs!)}`)
   return root
 }
 

@@ -1,5 +1,6 @@
 // The genesis file: who runs the network, who may use it, and every value on which nodes must agree. Its hash, over a
 // canonical encoding and never over JSON text, names the network in everything that is signed.
+
 import { toHex, Writer } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import { type Digest, digestOf, sha256Hex } from './hash.ts'
@@ -9,6 +10,7 @@ import { peerIdOf } from './peer-id.ts'
 import { derToPem, pemToDer } from './pem.ts'
 import { publicKeyFault } from './public-key.ts'
 import { type CertificateFacts, isName, roles } from './records.ts'
+import { isoTime } from './time.ts'
 
 const genesisFormat = 1
 
@@ -229,11 +231,6 @@ export function validatorIndexOf(genesis: Genesis, peerId: string): number | und
 
 export const memberByPeerId = (genesis: Genesis, peerId: string): GenesisMember | undefined =>
   genesis.members.find(member => member.peerId === peerId)
-
-function isoTime(ms: number): string {
-  // Date throws a RangeError beyond its range; a time that came in never is
-  return new Date(ms).toISOString()
-}
 
 /** Refuses what was seen before. */
 class Distinct {

@@ -1,11 +1,13 @@
 // What an auditor noticed that may prove misconduct, stored as received, with statements and payments. accusations.ts
 // decides whether it proves anything.
+
 import type { WriteOp } from '../../node/storage/database.ts'
 import { toBase64, toHex } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import { type SignedStatement, statementToJson } from '../../proto/statements.ts'
+import { isoTime } from '../../proto/time.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
-import { isoTime, toJson } from '../shared/output.ts'
+import { toJson } from '../shared/output.ts'
 import { userPaymentToJson } from '../shared/payment.ts'
 import { actorKey, actorPrefixes, actorRange } from '../shared/store-keys.ts'
 import type { Change, Context } from './context.ts'

@@ -1,6 +1,7 @@
 // Accepts payments. Each is attributed to its user and its vendor or turned away, and gets one authorization, however
 // often it comes. An authorization on a payment that one of them did not sign would free or take other people's
 // tokens, so there is none.
+
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -12,9 +13,9 @@ import {
   storeLost,
   verifyStatement,
 } from '../../proto/statements.ts'
+import { isoTime } from '../../proto/time.ts'
 import { groupDigest, verifyPayload, verifyToken } from '../../proto/token.ts'
 import { CertificateChecks } from '../shared/identity.ts'
-import { isoTime } from '../shared/output.ts'
 import {
   type HolderPayment,
   type PresentedPayment,

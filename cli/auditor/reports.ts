@@ -1,10 +1,11 @@
 // What an auditor shows about users, blocks and money. Amounts in minor units; risk and gross loss as exact decimals.
+
 import { toHex } from '../../proto/bytes.ts'
 import { decodeHeader } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { proofToJson } from '../../proto/proof.ts'
-import { isoTime } from '../shared/output.ts'
+import { isoTime } from '../../proto/time.ts'
 import { serialText } from '../shared/serial.ts'
 import { type Auditor, transactionsOf } from './auditor.ts'
 import { limitAt, totalOf } from './exposure.ts'

@@ -1,5 +1,6 @@
 // The authority: issues certificates, admits, renews and ends banks and auditors, revokes. Whatever everybody must
 // know goes through the ledger; a certificate by itself is only a file.
+
 import { mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { bytesEqual } from '../../proto/bytes.ts'
@@ -10,8 +11,8 @@ import { issueCertificate, renewCertificate } from '../../proto/issuing.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName, type Role } from '../../proto/records.ts'
+import { isoTime } from '../../proto/time.ts'
 import { parsePublicKey, statOf, writeAtomic, writeKeyFile } from '../shared/files.ts'
-import { isoTime } from '../shared/output.ts'
 import { type Decision, decide, type Request } from './decide.ts'
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
 import { knownMembers, memberNamed } from './members.ts'

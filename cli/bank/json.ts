@@ -1,7 +1,8 @@
 // The bank's answers as JSON and CSV.
+
 import { toHex } from '../../proto/bytes.ts'
 import { proofToJson, type VerdictProof } from '../../proto/proof.ts'
-import { isoTime } from '../shared/output.ts'
+import { isoTime } from '../../proto/time.ts'
 import { groupToJson } from '../shared/payment.ts'
 import type { AccountWithBalance, Bank, HandedOut, PublicationSummary } from './bank.ts'
 import type { Reputation } from './reputation-store.ts'

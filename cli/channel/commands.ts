@@ -1,12 +1,14 @@
 // The commands `channel …`: a channel with a vendor, from its opening to its settlement.
+
 import { type Command, Option } from 'commander'
 import { type LockSuiteName, lockSuites } from '../../proto/channel/terms.ts'
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
+import { isoTime } from '../../proto/time.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
 import { durationMs, ratePerSecond } from '../shared/durations.ts'
 import { exitCodes } from '../shared/errors.ts'
-import { isoTime, type Output, outputOf, pairs, short, table } from '../shared/output.ts'
+import { type Output, outputOf, pairs, short, table } from '../shared/output.ts'
 import { wholeNumber, withExamples } from '../shared/program.ts'
 import { channelLimits } from './limits.ts'
 import type { VendorChannelJson } from './operations.ts'

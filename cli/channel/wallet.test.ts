@@ -255,6 +255,19 @@ describe('a channel of a wallet', () => {
     await expect(closeChannel(old, channel, { alone: true, wait: false })).rejects.toThrow('not done: stopped')
   })
 
+  it('is contested although its client has another that ends after the last date', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    await pair.pay(8)
+    await pair.open(1, { expiresInMs: 8.7e15 })
+    const { channels } = pair.world.bank
+    const client = signClose(channel, 'client', 0, openWalletHome(pair.dir).key)
+    await channels.close(channel, { form: 'client', index: 0, client })
+    await expect
+      .poll(() => channels.show(channel).status, { timeout: 20_000 })
+      .toMatchObject({ by: 'vendor', index: 8 })
+  })
+
   it('has its claim carried by an auditor if the bank takes it and is silent', async () => {
     const pair = await Pair.start()
     await pair.world.auditor(100)

@@ -1,4 +1,5 @@
 // Evidence against vendors and auditors, from what they signed about a payment.
+
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import {
@@ -8,8 +9,9 @@ import {
   type SignedStatement,
   storeLost,
 } from '../../proto/statements.ts'
+import { isoTime } from '../../proto/time.ts'
 import { verifyPayload } from '../../proto/token.ts'
-import { isoTime, short } from '../shared/output.ts'
+import { short } from '../shared/output.ts'
 import type { HolderPayment } from '../shared/payment.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
 import {

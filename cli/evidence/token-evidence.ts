@@ -2,8 +2,9 @@
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Certificate } from '../../proto/certificates.ts'
+import { isoTime } from '../../proto/time.ts'
 import { verifyToken } from '../../proto/token.ts'
-import { isoTime, short } from '../shared/output.ts'
+import { short } from '../shared/output.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
 import {
   certifiedToken,

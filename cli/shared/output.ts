@@ -43,9 +43,6 @@ export const printable = (text: string): string => escaped(text, /(?!\n)[\p{Cc}\
 /** Does the same for text that must stay on its line. */
 const printableLine = (text: string): string => escaped(text, /[\p{Cc}\p{Bidi_Control}]/gu)
 
-/** Formats milliseconds since 1970 as ISO 8601 in UTC. */
-export const isoTime = (milliseconds: number): string => new Date(milliseconds).toISOString()
-
 /** Reads a command's common options. JSON is the default if stdout is not a terminal. */
 export function outputOf(command: Command): Output {
   const options = command.optsWithGlobals<{ dir?: string; json?: boolean; quiet?: boolean; yes?: boolean }>()

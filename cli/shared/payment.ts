@@ -1,9 +1,11 @@
 // Payments and tokens as JSON, for HTTP and files, and as the rules use them: each token with its whole group.
+
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { bytesOfHex, toBase64, toHex } from '../../proto/bytes.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
+import { isoTime } from '../../proto/time.ts'
 import {
   groupDigest,
   payloadDigest,
@@ -15,7 +17,6 @@ import {
 import { FieldReader } from './config.ts'
 import { certificateBytes } from './identity.ts'
 import { informationDigest, informationLimits, type PaymentInformation } from './information.ts'
-import { isoTime } from './output.ts'
 
 /** A payment that a holder signed. */
 export interface HolderPayment {

@@ -1,12 +1,13 @@
 // `mupib-proof/1`: what the ledger decided about a record, a payment or a token.
+
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Proved, parseProof, verifyProof } from '../../proto/proof.ts'
+import { isoTime } from '../../proto/time.ts'
 import type { ChannelStatus, TokenVerdict } from '../../proto/verdict.ts'
 import { Members } from '../shared/members.ts'
-import { isoTime } from '../shared/output.ts'
 import { serialText } from '../shared/serial.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
 
@@ -48,7 +49,7 @@ function channelStatement({
   windowEnd,
   contestedAt,
 }: ChannelStatus): string {
-  const until = Number.isSafeInteger(windowEnd) ? isoTime(windowEnd) : ''
+  const until = isoTime(windowEnd)
   if (state === 'open') return `channel ${channel} is open; its vendor may claim until ${until}`
   if (state === 'closing')
     return `channel ${channel} is closing: its client says after ${index} payments, and its vendor may prove more until ${until}`

@@ -1,16 +1,18 @@
 // A wallet in one file (mupib-wallet/1): key, certificate, tokens, and open entries. Whoever reads it can spend the
 // tokens, so only its owner may read it, and it can be encrypted: AES-256-GCM with a key derived from a passphrase by
 // scrypt (RFC 7914).
+
 import { createCipheriv, createDecipheriv, randomBytes, scryptSync } from 'node:crypto'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { isoTime } from '../../proto/time.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import { FieldReader } from '../shared/config.ts'
 import { certificateBytes, certificateToText } from '../shared/identity.ts'
-import { isoTime, toJson } from '../shared/output.ts'
+import { toJson } from '../shared/output.ts'
 import { groupFromJson, groupToJson } from '../shared/payment.ts'
 import { type Entry, entryFromJson, entryToJson } from './entries.ts'
 import { noTotals, type OwnToken, type TokenState, tokenName } from './rules.ts'

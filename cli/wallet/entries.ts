@@ -1,11 +1,12 @@
 // The entries of a wallet's journal as JSON, in its store, in backups, and for commands.
+
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { ErrorCode } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Authorization, type Receipt, type SignedStatement, statementToJson } from '../../proto/statements.ts'
+import { isoTime } from '../../proto/time.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
-import { isoTime } from '../shared/output.ts'
 import {
   type GivenBack,
   type PresentedPayment,

@@ -4,8 +4,8 @@
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { isoTime } from '../../proto/time.ts'
 import { FieldReader } from '../shared/config.ts'
-import { isoTime } from '../shared/output.ts'
 import { readSignedParts } from '../shared/payment.ts'
 import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'

@@ -1,9 +1,11 @@
 // Tokens, records and blocks as a validator's pages show them.
+
 import { toHex } from '../../proto/bytes.ts'
 import { encodeHeader } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { encodeFinality } from '../../proto/finality.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { isoTime } from '../../proto/time.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { answerTo } from '../client-api/answers.ts'
 import { codeOf, isDamage } from '../faults.ts'
@@ -17,8 +19,6 @@ import type { Executor } from '../replica/executor.ts'
 import type { Database } from '../storage/database.ts'
 import type { ListedBlock, NodeEvent, NodeReader, ShownBlock } from './http.ts'
 import type { Metrics } from './metrics.ts'
-
-const iso = (ms: number): string => new Date(ms).toISOString()
 
 interface Serial {
   readonly bank: string
@@ -77,9 +77,9 @@ function showToken(executor: Executor, chain: ChainStore, text: string): Record<
           : 'unspent',
       bank,
       value: value.toString(),
-      issuedAt: iso(issuedAt),
-      payBy: iso(payBy),
-      expiry: iso(expiry),
+      issuedAt: isoTime(issuedAt),
+      payBy: isoTime(payBy),
+      expiry: isoTime(expiry),
       hash: toHex(history.hash),
       ...(consumed && { consumed: showUse(executor, chain, consumed) }),
     }
@@ -121,7 +121,7 @@ function showBlock({ block, outcome, verdictRoot, stateRoot }: StoredBlock): Lis
     view,
     digest: block.digest,
     parent,
-    time: iso(time),
+    time: isoTime(time),
     records: block.records,
     outcome,
     verdictRoot,

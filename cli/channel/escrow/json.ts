@@ -1,12 +1,13 @@
 // Channels as JSON, the same at banks and auditors. Terms and answers are hex of their canonical encodings, because
 // those were signed.
+
 import { toHex } from '../../../proto/bytes.ts'
 import { encodeTerms } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/hash.ts'
 import { createProof, proofToJson } from '../../../proto/proof.ts'
+import { isoTime } from '../../../proto/time.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../../proto/verdict.ts'
 import { encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/codec.ts'
-import { isoTime } from '../../shared/output.ts'
 import type { ChannelShown } from './book.ts'
 import type { ChannelNewsPage } from './news.ts'
 
