@@ -8,7 +8,7 @@ import type { StatementOfJson } from '../bank/json.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
-import { signedCall } from '../shared/http.ts'
+import { replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import type { Output } from '../shared/output.ts'
@@ -144,7 +144,12 @@ async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Pr
   await news.close()
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots, home.members) }
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
-  const { rows } = await signedCall<StatementOfJson>(caller, peer, 'GET', '/statement')
+  const { rows } = await signedCall<StatementOfJson>(
+    { ...caller, replyBytesMax: replyBytes.long },
+    peer,
+    'GET',
+    '/statement',
+  )
   const transfers = await paidTransfers(caller, home, bank)
   const [key = ''] = auditor.keys
   return {

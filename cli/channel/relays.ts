@@ -14,7 +14,7 @@ import { decodeRecordAnswer, encodeRecordAnswer } from '../../proto/wire/codec.t
 import { identityOf, type MemberRole, type PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { firstAnswer } from '../shared/first-answer.ts'
-import { signedCall } from '../shared/http.ts'
+import { replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { channelLimits, windowPartMs } from './limits.ts'
@@ -43,6 +43,11 @@ interface ChannelReply {
   readonly answer?: unknown
   readonly answers?: Readonly<Record<string, unknown>>
 }
+
+/** Channels in a page of news, which ends with a whole block. */
+const newsMax = channelLimits.newsChannels + limits.proposalRecords
+/** A signature and its signer, in hex. */
+const signatureChars = 132
 
 /** Errors about the relay itself rather than about the claim. */
 const ofItself: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'undecided']
@@ -91,7 +96,9 @@ export class ChannelLedger {
     signal = this.#ending,
   ): Promise<T> {
     const peer = serviceNamed(this.#home.servicesFile, name, role)
-    const caller = { identity: identityOf(this.#home), checks: this.#checks, signal }
+    // each answer in a page of news has a quorum's signatures
+    const replyBytesMax = replyBytes.usual + newsMax * this.#keys.length * signatureChars
+    const caller = { identity: identityOf(this.#home), checks: this.#checks, signal, replyBytesMax }
     return signedCall<T>(caller, peer, method, path, body)
   }
 
@@ -175,8 +182,7 @@ export class ChannelLedger {
     )
     if (!Number.isSafeInteger(reply.height) || !Array.isArray(reply.channels))
       throw new MupibError('malformed', `${relay.name} does not tell of channels`)
-    // a page ends with a whole block
-    if (reply.channels.length > channelLimits.newsChannels + limits.proposalRecords)
+    if (reply.channels.length > newsMax)
       throw new MupibError('too_large', `${relay.name} tells of ${reply.channels.length} channels at once`)
     const statuses: CertifiedStatus[] = []
     for (const { answer } of reply.channels) {

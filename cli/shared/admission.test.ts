@@ -1,8 +1,10 @@
 // Which requests a service accepts, seen from outside: it refuses before it reads a body, and a greedy caller delays
 // only itself.
 import { type ClientRequest, request as httpRequest } from 'node:http'
+import { connect } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
+import { until } from '../../node/testing/p2p.ts'
 import { limits } from '../../proto/limits.ts'
 import { identify } from '../testing/bank.ts'
 import { type Peer, signedCall } from './http.ts'
@@ -28,6 +30,8 @@ beforeEach(async () => {
   server.post('/orders', { config: ofUsers, bodyLimit: bodyLimits.batch }, request => request.body)
   server.post('/notes', { config: ofUsers }, request => request.body)
   server.get('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, () => ({}))
+  server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
+  server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
   bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'kiosk-bank', role: 'bank' }
 })
 
@@ -71,6 +75,21 @@ describe('a service', () => {
     const note = { text: 'x'.repeat(bodyLimits.usual) }
     await expect(ask(bob, 'POST', '/notes', note, 20_000)).rejects.toMatchObject({ code: 'too_large' })
     expect(await ask(bob, 'POST', '/orders', note, 20_000)).toEqual(note)
+  })
+
+  it('parses no body with a huge number of values, nor does its caller', async () => {
+    const refused = { code: 'too_large' }
+    await expect(ask(bob, 'POST', '/orders', Array(200_000).fill({}), 20_000)).rejects.toMatchObject(refused)
+    await expect(ask(bob, 'GET', '/padding', undefined, 20_000)).rejects.toMatchObject(refused)
+  })
+
+  it("keeps nothing of a caller's share for recorded requests that somebody pipelines", async () => {
+    const { headers } = signRequest(bob, bank, { method: 'GET', path: '/news', body: new Uint8Array() })
+    const lines = Object.entries({ host: 'bank', ...headers }).map(([name, value]) => `${name}: ${value}\r\n`)
+    const socket = connect(Number(new URL(bank.base).port), '127.0.0.1').on('error', () => {})
+    socket.write(`GET /news HTTP/1.1\r\n${lines.join('')}\r\n`.repeat(1_100))
+    await until(() => socket.destroyed)
+    expect(await ask(bob, 'POST', '/notes', {}, 20_000)).toEqual({})
   })
 
   it('keeps no more bodies of one caller than it leaves room for', async () => {

@@ -6,6 +6,7 @@ import { bytesEqual } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Role } from '../../proto/records.ts'
+import { parseBounded } from './bounded-json.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { Budget, Shares } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
@@ -47,6 +48,9 @@ const capacity = {
  */
 const workOf = (bodyBytes: number): number => 6 + bodyBytes / 1024
 export const refusalWork = 15
+
+/** Elements and fields in a body. Parsing them takes some 30 ms. */
+const bodyValuesMax = 2 ** 17
 
 /** When to try again, in milliseconds; what is in use now may be free by then. */
 const retryAfterMs = 1_000
@@ -139,6 +143,8 @@ export class Admission {
 
   /** Reserves part of the caller's share of requests and memory until the reply is sent. */
   #hold(caller: string, bytes: number, { raw }: FastifyReply): void {
+    // its reply would never close
+    if (raw.req.socket.destroyed) throw new MupibError('stopped', 'the caller hung up')
     const endRequest = this.#openRequests.take(caller, 1)
     if (!endRequest) throw tooMuch('open requests')
     const freeBody = this.#bodyBytes.take(caller, bytes)
@@ -157,7 +163,7 @@ export class Admission {
 
 /**
  * Reads the body of an admitted request, checks it against its signature, and parses it. Throws `bad_signature`,
- * `bad_input`.
+ * `too_large`, `bad_input`.
  */
 export async function readBody(request: FastifyRequest, payload: IncomingMessage): Promise<unknown> {
   const signed = request.signed!
@@ -174,8 +180,9 @@ export async function readBody(request: FastifyRequest, payload: IncomingMessage
   checkBody(signed, body.subarray(0, length))
   request.signed = signed
   try {
-    return JSON.parse(body.toString())
+    return parseBounded(body, bodyValuesMax)
   } catch (error) {
+    if (error instanceof MupibError) throw error
     throw new MupibError('bad_input', `the body is not JSON: ${(error as Error).message}`)
   }
 }

@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Certificate } from '../../proto/certificates.ts'
 import { errorCodes, MupibError } from '../../proto/errors.ts'
+import { parseBounded } from './bounded-json.ts'
 import { exchange, type HttpReply } from './exchange.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
 import { toJson } from './output.ts'
@@ -9,8 +10,15 @@ import { hasCode, isSigned, type PartyName, signRequest, verifyReply } from './s
 
 /** How long a service may take to answer a request, in milliseconds. */
 const answerTimeoutMs = 120_000
-/** Longest body of somebody else's reply, in bytes. The tokens of a whole publication take some 10 MB. */
-const replyBytesUsual = 64 * 1024 * 1024
+/** Longest bodies of replies, in bytes. */
+export const replyBytes = {
+  /** A service reads these while it serves others. */
+  usual: 8 * 1024 * 1024,
+  /** What a command asks of its bank: the tokens of a whole publication take some 10 MB. */
+  long: 128 * 1024 * 1024,
+} as const
+/** A reply may have one element or field for so many of the bytes that it may have. */
+const bytesPerValue = 64
 /** A long poll that returns sooner than this did not wait, and is not repeated at once. */
 export const longPollMsMin = 1_000
 
@@ -29,7 +37,7 @@ export interface Peer extends PartyName {
 }
 
 /** Limits of one call. */
-interface CallLimits {
+export interface CallLimits {
   /** How long to wait for an answer, in milliseconds. */
   readonly limitMs?: number
   /** Longest accepted body of a reply, in bytes. */
@@ -53,7 +61,7 @@ const send = (
   method: Method,
   headers: Record<string, string>,
   body: Uint8Array | undefined,
-  { limitMs = answerTimeoutMs, replyBytesMax = replyBytesUsual, signal }: CallLimits = {},
+  { limitMs = answerTimeoutMs, replyBytesMax = replyBytes.usual, signal }: CallLimits = {},
 ): Promise<HttpReply> =>
   exchange({
     url,
@@ -65,12 +73,12 @@ const send = (
     signal,
   })
 
-function readReply<T>({ status, body }: HttpReply, url: URL): T {
+function readReply<T>({ status, body }: HttpReply, url: URL, { replyBytesMax = replyBytes.usual }: CallLimits): T {
   let parsed: unknown
   try {
-    parsed = JSON.parse(Buffer.from(body).toString('utf8'))
-  } catch {
-    parsed = undefined
+    parsed = parseBounded(body, replyBytesMax / bytesPerValue)
+  } catch (error) {
+    if (error instanceof MupibError) throw error
   }
   if (status < 200 || status > 299 || parsed === undefined)
     throw errorIn(parsed) ?? new MupibError('unreachable', `${url} answers ${status} and is none of our services`)
@@ -109,7 +117,7 @@ async function patiently<T>(
  */
 export function call<T>(base: string, method: Method, path: string, body?: unknown): Promise<T> {
   const url = new URL(path, base)
-  return patiently({}, async limits => readReply(await send(url, method, {}, bodyOf(body), limits), url))
+  return patiently({}, async limits => readReply(await send(url, method, {}, bodyOf(body), limits), url, limits))
 }
 
 /**
@@ -141,7 +149,7 @@ export function signedCall<T>(
     const reply = await ask(left, service)
     // a service whose key has changed cannot read the code, and signs that
     const isUnread = service !== undefined && reply.status === 401 && !hasCode(reply.headers)
-    return readReply(isUnread ? await ask({ ...left, limitMs: endsAt - performance.now() }) : reply, url)
+    return readReply(isUnread ? await ask({ ...left, limitMs: endsAt - performance.now() }) : reply, url, left)
   })
 }
 

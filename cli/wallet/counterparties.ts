@@ -5,7 +5,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
-import { call, type Peer, signedCall } from '../shared/http.ts'
+import { type CallLimits, call, type Peer, replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { PaidVendor } from './entries.ts'
@@ -77,7 +77,9 @@ export class Counterparties {
   }
 
   bank<T>(method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
-    return this.#ask(serviceNamed(this.#home.servicesFile, this.#home.own.bank, 'bank'), method, path, body)
+    return this.#ask(serviceNamed(this.#home.servicesFile, this.#home.own.bank, 'bank'), method, path, body, {
+      replyBytesMax: replyBytes.long,
+    })
   }
 
   /** Calls an auditor by name. A payment keeps its auditor even if the wallet chooses another for later ones. */
@@ -88,7 +90,7 @@ export class Counterparties {
   /** Calls a vendor with a known key. If it has moved, finds it by its name. */
   vendor<T>({ name, url }: PaidVendor, method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
     const listed = this.#listed(name)
-    return this.#ask({ base: listed?.base ?? url, name, role: 'vendor' }, method, path, body, vendorMsMax)
+    return this.#ask({ base: listed?.base ?? url, name, role: 'vendor' }, method, path, body, { limitMs: vendorMsMax })
   }
 
   #listed(name: string): Peer | undefined {
@@ -99,9 +101,9 @@ export class Counterparties {
     }
   }
 
-  async #ask<T>(peer: Peer, method: 'GET' | 'POST', path: string, body: unknown, limitMs?: number): Promise<T> {
+  async #ask<T>(peer: Peer, method: 'GET' | 'POST', path: string, body: unknown, limits: CallLimits = {}): Promise<T> {
     const caller = { identity: identityOf(this.#home), checks: this.#checks, signal: this.#ending }
-    return signedCall(limitMs === undefined ? caller : { ...caller, limitMs }, peer, method, path, body)
+    return signedCall({ ...caller, ...limits }, peer, method, path, body)
   }
 
   /**

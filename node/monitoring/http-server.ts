@@ -44,6 +44,11 @@ function discardSlowly(server: Server): void {
  */
 export function boundConnections(server: Server, most = connectionsMax): (socket: Socket) => () => void {
   discardSlowly(server)
+  // No client of ours pipelines. Node queues such responses without a socket, and never closes them if the caller
+  // hangs up, so whatever was reserved for them would stay so.
+  server.prependListener('request', (request, response) => {
+    if (!response.socket) request.socket.destroy()
+  })
   const unprotected = new Set<Socket>()
   let open = 0
   server.on('connection', (socket: Socket) => {

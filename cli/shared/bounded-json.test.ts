@@ -1,0 +1,24 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { parseBounded } from './bounded-json.ts'
+
+const parse = (text: string, valuesMax = 100): unknown => parseBounded(Buffer.from(text), valuesMax)
+const tooLarge = expect.objectContaining({ code: 'too_large' })
+
+it('reads what JSON.parse reads', () => {
+  const texts = fc.json({ maxDepth: 5, stringUnit: 'binary' })
+  fc.assert(fc.property(texts, text => void expect(parse(text, text.length)).toEqual(JSON.parse(text))))
+  expect(() => parse('{"open')).toThrow(SyntaxError)
+})
+
+it('refuses many values, and deep ones', () => {
+  expect(parse(JSON.stringify(Array(100).fill(0)))).toHaveLength(100)
+  expect(() => parse(JSON.stringify(Array(101).fill(0)))).toThrow(tooLarge)
+  expect(() => parse(`${'['.repeat(33)}${']'.repeat(33)}`)).toThrow(tooLarge)
+})
+
+it('is not misled by what strings hold', () => {
+  const item = `\\"${'[,'.repeat(200)}\\`
+  expect(parse(JSON.stringify({ item }))).toEqual({ item })
+  expect(() => parse(`${'["]",'.repeat(33)}0${']'.repeat(33)}`)).toThrow(tooLarge)
+})

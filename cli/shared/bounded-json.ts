@@ -1,0 +1,34 @@
+// Parses JSON that another party sent. JSON.parse cannot be interrupted, and 64 MB of empty objects take it half a
+// minute and 1.6 GB. So the structure is measured first.
+import { MupibError } from '../../proto/errors.ts'
+
+/** Several times as deep as any of our documents; code that walks one may recurse. */
+const depthMax = 32
+
+const [quote, backslash, comma, openList, closeList, openObject, closeObject] = Buffer.from('"\\,[]{}')
+
+/** Returns the position of the quote that ends a string, or the length if none does. */
+function endOfString(bytes: Uint8Array, opening: number): number {
+  let at = opening + 1
+  while (at < bytes.length && bytes[at] !== quote) at += bytes[at] === backslash ? 2 : 1
+  return at
+}
+
+/**
+ * Parses UTF-8 with at most this many elements and fields in all. Throws `too_large` for more, or for deep nesting, and
+ * SyntaxError.
+ */
+export function parseBounded(bytes: Uint8Array, valuesMax: number): unknown {
+  let values = 0
+  let depth = 0
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at]
+    const opens = byte === openList || byte === openObject
+    if (byte === quote) at = endOfString(bytes, at)
+    else if (byte === closeList || byte === closeObject) depth -= 1
+    if (opens && ++depth > depthMax) throw new MupibError('too_large', `JSON nested more than ${depthMax} deep`)
+    if ((opens || byte === comma) && ++values > valuesMax)
+      throw new MupibError('too_large', `JSON with more than ${valuesMax} values`)
+  }
+  return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
+}
