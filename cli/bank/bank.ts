@@ -385,8 +385,8 @@ export class Bank {
   }
 
   /** Returns what the bank knows about a holder's tokens. Throws like `tokenStates`. */
-  tokenStates(holder: Uint8Array, serials: readonly string[]): Record<string, TokenKnown> {
-    const openReturns = this.#records.sequence('return').open.map(({ number }) => number)
+  tokenStates(holder: Uint8Array, serials: readonly string[]): Promise<Record<string, TokenKnown>> {
+    const openReturns = () => this.#records.sequence('return').open.map(({ number }) => number)
     return tokenStates(this.#context, openReturns, holder, serials)
   }
 

@@ -1,5 +1,6 @@
 // Takes unspent tokens back: puts a return on the ledger, and refunds tokens that a certified 11 consumed, in the
 // same write as the ledger's answer.
+import { setImmediate } from 'node:timers/promises'
 import { layOutTokens } from '../../node/ledger/form.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -14,7 +15,7 @@ import { TurnOfEach } from '../shared/turn.ts'
 import { type AccountId, lostPriceEvent, refundEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
-import { checkReturn, checkUnspent, type PublishedTokens } from './rules.ts'
+import { checkReturn, checkUnspent } from './rules.ts'
 import type { BankRecords } from './store.ts'
 
 /** A return that the ledger has decided. */
@@ -74,6 +75,7 @@ export class Returns {
   /** Has the ledger decide a return, unless it already has. */
   async #decide(payment: SignedReturn, payload: Digest): Promise<KeptAnswer & { readonly number: number }> {
     const { tokens, records, sequences } = this.#context
+    if (tokens.returnOf(payload) === undefined) await this.#checkUnspent(payment)
     // one record at a time, because the next one names its digest, and a refused one's number is used again
     const { number, decided } = await sequences.run(async () => {
       const number = tokens.returnOf(payload) ?? (await this.#make(payment, payload))
@@ -83,10 +85,15 @@ export class Returns {
     return { number, ...(await decided) }
   }
 
-  #publishedIn(publication: number): PublishedTokens | undefined {
-    const { tokens } = this.#context
-    const [issued, use] = [tokens.publication(publication), tokens.tokenUse(publication)]
-    return issued && use && { hashes: issued.record.record.hashes, use }
+  /** Reads each publication once, and serves others in between: one may take ten milliseconds. */
+  async #checkUnspent(payment: SignedReturn): Promise<void> {
+    const { home, tokens } = this.#context
+    for (const publication of new Set(payment.tokens.map(({ group }) => group.publication))) {
+      const [issued, use] = [tokens.publication(publication), tokens.tokenUse(publication)]
+      const own = payment.tokens.filter(({ group }) => group.publication === publication)
+      checkUnspent(home.network, own, issued && use && { hashes: issued.record.record.hashes, use })
+      await setImmediate()
+    }
   }
 
   #isOwn(bank: Digest, publication: number): boolean {
@@ -95,7 +102,6 @@ export class Returns {
 
   async #make(payment: SignedReturn, payload: Digest): Promise<number> {
     const { home, tokens, records, shares } = this.#context
-    checkUnspent(home.network, payment.tokens, number => this.#publishedIn(number))
     shares.take(toHex(payment.holder), payment.tokens.length * tokenBytes)
     const { number, previous } = this.#records.next('return')
     const { groups, transactions } = layOutTokens([payment])

@@ -123,25 +123,23 @@ function checkReturned(
 }
 
 /** What the bank published, and what has happened to it. */
-export interface PublishedTokens {
+interface PublishedTokens {
   /** 32 bytes for each token. */
   readonly hashes: Uint8Array
   readonly use: TokenUse
 }
 
-/** Checks that the tokens of a return are unspent ones of this bank (B4). Throws `not_found`, `conflict`. */
+/** Checks that returned tokens of one publication are this bank's, and unspent (B4). Throws `not_found`, `conflict`. */
 export function checkUnspent(
   network: Digest,
   tokens: readonly LooseToken[],
-  publishedIn: (publication: number) => PublishedTokens | undefined,
+  published: PublishedTokens | undefined,
 ): void {
   const hasher = new TokenHasher()
   let group: TokenGroup | undefined
-  let published: PublishedTokens | undefined
   for (const token of tokens) {
     const { index, signature } = token
     if (token.group !== group) {
-      published = publishedIn(token.group.publication)
       hasher.group(groupDigest(bytesOfHex(network), token.group))
       group = token.group
     }

@@ -92,7 +92,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   server.post<{ Body: { serials: readonly string[] } }>(
     '/tokens/state',
     { config: { access: ['user'] }, schema: bankSchemas.tokenState, bodyLimit: bodyLimits.payment },
-    async request => ({ states: bank.tokenStates(callerOf(request).facts.publicKey, request.body.serials) }),
+    async request => ({ states: await bank.tokenStates(callerOf(request).facts.publicKey, request.body.serials) }),
   )
   server.post(
     '/returns',

@@ -3,6 +3,7 @@ import { signPayload } from '../../proto/token.ts'
 import type { Identity } from '../shared/identity.ts'
 import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
 import { ServedBank } from '../testing/bank-service.ts'
+import { BankStore } from './store.ts'
 
 let served: ServedBank
 
@@ -36,4 +37,19 @@ it('a bank tells a holder what it knows of the own tokens', async () => {
   expect(await ask(alice)).toEqual(['consumed', 'consumed', 'unknown'])
   await expect(ask(bob)).rejects.toMatchObject({ code: 'holder_mismatch' })
   await expect(ask(alice, ['bank-99-0'])).rejects.toMatchObject({ code: 'not_found' })
+})
+
+it('a return costs the bank one reading of each publication, however its tokens are grouped', async () => {
+  const mallory = await served.party('user', 20n)
+  const { tokens } = await served.withdraw(mallory, 20)
+  const regrouped = tokens.map(token => ({ ...token, group: { ...token.group } }))
+  const unsigned = {
+    ...returnTo('bank', Date.now()),
+    tokens: regrouped.with(19, { ...tokens[19]!, signature: tokens[0]!.signature }),
+  }
+  const signature = signPayload(paymentDigest(served.net.ledger.network, unsigned), mallory.key)
+  const read = vi.spyOn(BankStore.prototype, 'publication')
+  await expect(served.bank.takeBack({ ...unsigned, signature })).rejects.toMatchObject({ code: 'not_found' })
+  expect(read).toHaveBeenCalledTimes(1)
+  read.mockRestore()
 })
