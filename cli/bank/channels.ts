@@ -100,6 +100,7 @@ export class Channels implements ChannelOwner {
     checkOpening(request, { network: home.network, certificates }, now)
     await this.#checkParty(terms.client, 'client')
     await this.#checkParty(terms.vendor, 'vendor')
+    await this.#context.checkUnpledged(toHex(terms.client), channelEscrow(terms))
     const signatures = { ...request.signatures, bank: signChannel(channel, 'bank', home.key) }
     const file = signedFile(channel, terms, signatures, terms.openBy)
     const draft = this.#context.draft()

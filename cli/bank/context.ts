@@ -2,6 +2,8 @@
 // failure stops the bank.
 import { createSignatureCheck } from '../../node/checked-signatures.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
+import { toHex } from '../../proto/bytes.ts'
+import { channelEscrow } from '../../proto/channel/terms.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecordAnswer } from '../../proto/wire/codec.ts'
@@ -10,7 +12,9 @@ import { LedgerShares } from '../shared/ledger-shares.ts'
 import type { OwnRecordStore } from '../shared/own-record-store.ts'
 import { Turn } from '../shared/turn.ts'
 import { AccountStore } from './account-store.ts'
+import type { AccountId } from './accounts.ts'
 import { BooksDraft } from './books-draft.ts'
+import { fundsError } from './errors.ts'
 import type { BankHome } from './home.ts'
 import { ReputationStore } from './reputation-store.ts'
 import { type BankSequence, BankStore, createRecordStore } from './store.ts'
@@ -66,6 +70,22 @@ export class Context {
   /** Verifies a certified answer that somebody brings. Throws `bad_proof`, `malformed`. */
   readAnswer(bytes: Uint8Array): ReturnType<typeof verifyAnswer> {
     return verifyAnswer(decodeRecordAnswer(bytes), this.home.network, this.#keys, this.#check)
+  }
+
+  /**
+   * Throws `insufficient_funds` if paying this much would take money that a client's channels of a lost store still
+   * wait for. Call it only in a turn of `books`.
+   */
+  async checkUnpledged(account: AccountId, amount: bigint): Promise<void> {
+    const { accounts, channels } = this
+    if (!channels.isRecovered()) return
+    const lost = (await channels.unbacked()).map(channel => channels.file(channel)!.terms)
+    const pledged = lost.reduce(
+      (sum, terms) => (toHex(terms.client) === account ? sum + channelEscrow(terms) : sum),
+      0n,
+    )
+    const balance = accounts.balanceOf(account) ?? 0n
+    if (pledged > 0n && balance < pledged + amount) throw fundsError(balance, pledged + amount)
   }
 
   /** Writes all operations or none, synced. */

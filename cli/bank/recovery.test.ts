@@ -91,8 +91,12 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
     status: { state: 'open' },
     due: running.terms.expiry + 10_000,
   })
+  // what the channel waits for buys nothing else
+  await openAccount(bank, net, 'user', 'bob', 29, bob)
+  const lacking = { code: 'insufficient_funds' }
+  await expect(bank.issueFinal({ holder: bob.publicKey, count: 1 })).rejects.toMatchObject(lacking)
   // once the lost deposit is booked again, the bank pays what it owed
-  await openAccount(bank, net, 'user', 'bob', 40, bob)
+  await bank.deposit(toHex(bob.publicKey), createAmount(11n), 'the rest')
   expect([balance(alice), balance(bob), balance(shop)]).toEqual([55n, 34n, 21n])
   expect(await bank.books()).toMatchObject({ own: { escrow: 30n }, check: { holds: true } })
 
