@@ -277,6 +277,29 @@ describe('money', () => {
     await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(2n), { timeout: 5_000 })
   })
 
+  it('is ordered again only once from a bank that claims a loss in every reply, and confirms nothing', async () => {
+    await started()
+    const auditor = await open({ trust: { w0: 2 }, withholding: 0 })
+    const user = await world.user(4)
+    await last(auditor, (await world.buy(auditor, user, user.tokens.slice(0, 2))).digest)
+    await auditor.outbox.settled()
+    let startedAt = 0
+    const told = vi.spyOn(world.bank, 'booksUpTo').mockResolvedValue(0)
+    vi.spyOn(world.bank, 'transfer').mockImplementation(async () => ({
+      results: [],
+      balance: 0n,
+      startedAt: ++startedAt,
+    }))
+    vi.spyOn(world.bank, 'redeem').mockImplementation(async () => ({
+      results: [],
+      balance: 0n,
+      startedAt: ++startedAt,
+    }))
+    await auditor.outbox.askBank()
+    await vi.waitFor(() => expect(told.mock.calls.length).toBeGreaterThan(3), { timeout: 20_000 })
+    expect([auditor.outbox.openTransfers().length, auditor.outbox.openRedemptions().length]).toEqual([1, 1])
+  })
+
   it('waits for a bank that does not answer', async () => {
     await started()
     const auditor = await open({ withholding: 10_000 })

@@ -1,9 +1,10 @@
 // Orders for banks: transfers to vendors (message 4) and redemptions (message 10). Each is stored with the decision
-// that causes it, and sent until the bank's signed reply confirms it, in order, by one worker for each kind.
+// that causes it, and sent until the bank's signed reply confirms it, in order, by one worker for each kind and bank.
 //
 // A bank restored from a copy of its store lacks what it confirmed since. So recent orders are sent again whenever
 // either side has started, and all since the copy if the bank says that its books ended earlier. Repeating an order
 // changes nothing.
+import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -12,12 +13,13 @@ import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { type CallerIdentity, type Peer, signedCall } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
+import { partsOf, sendParts } from '../shared/parts.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { Context } from './context.ts'
 import type { BankExposure } from './exposure.ts'
 import type { OpenRedemption, Settlement } from './money-store.ts'
 import type { Sender } from './settling.ts'
-import { Worker } from './worker.ts'
+import { type Done, Workers } from './worker.ts'
 
 /** Transfers in one request. */
 const transfersMax = 256
@@ -29,6 +31,9 @@ const clocksDifferMs = 60_000
 
 /** How many recently confirmed orders of each kind are kept, to be repeated. */
 const repeatedMax = 256
+
+/** Pauses before a bank's history is sent a second time, and at most, in milliseconds. */
+const repeatRestMs = { first: 1_000, most: 3_600_000 } as const
 
 interface TransferReply {
   readonly startedAt: number
@@ -44,10 +49,12 @@ export class Outbox implements Sender {
   readonly #caller: CallerIdentity
   readonly #banks: BankExposure
   readonly #closing = new AbortController()
-  readonly #transfers: Worker<Settlement>
-  readonly #redemptions: Worker<OpenRedemption>
+  readonly #transfers: Workers<Settlement>
+  readonly #redemptions: Workers<OpenRedemption>
   /** When each bank last said that it started. */
   readonly #startedAt = new Map<string, number>()
+  /** How long each bank waits before its history is sent once more, in milliseconds. */
+  readonly #restMs = new Map<string, number>()
   /** The last numbers given out. */
   readonly #last: Record<'transfer' | 'redemption', number>
 
@@ -64,16 +71,18 @@ export class Outbox implements Sender {
     this.#caller = { identity: identityOf(context.home), checks, signal }
     const failed = (kind: string) => (error: MupibError) =>
       context.log({ kind, code: error.code, message: error.message })
-    this.#transfers = new Worker({
+    this.#transfers = new Workers({
       open: transfers,
       signal,
-      send: items => this.#sendTransfers(items),
+      bankOf: ({ transfer }) => transfer!.statement.bank,
+      send: (bank, items, done) => sendParts(partsOf([...items], transfersMax), part => this.#pay(bank, part, done)),
       onFailure: failed('transfers_failed'),
     })
-    this.#redemptions = new Worker({
+    this.#redemptions = new Workers({
       open: redemptions,
       signal,
-      send: items => this.#sendRedemptions(items),
+      bankOf: ({ bank }) => bank,
+      send: (bank, items, done) => sendParts(this.#partsOf(items), part => this.#redeem(bank, part, done)),
       onFailure: failed('redemptions_failed'),
     })
     this.#last = { transfer: this.#transfers.newest, redemption: this.#redemptions.newest }
@@ -108,19 +117,15 @@ export class Outbox implements Sender {
   }
 
   openTransfers(): readonly Settlement[] {
-    return [...this.#transfers.open.values()]
+    return this.#transfers.open()
   }
 
   openRedemptions(): readonly OpenRedemption[] {
-    return [...this.#redemptions.open.values()]
+    return this.#redemptions.open()
   }
 
   status(): Record<string, unknown> {
-    const of = ({ open, lastFailure }: Pick<Worker<unknown>, 'open' | 'lastFailure'>): Record<string, unknown> => ({
-      open: open.size,
-      ...(lastFailure === undefined ? {} : { lastFailure }),
-    })
-    return { transfers: of(this.#transfers), redemptions: of(this.#redemptions) }
+    return { transfers: this.#transfers.status(), redemptions: this.#redemptions.status() }
   }
 
   /**
@@ -142,35 +147,10 @@ export class Outbox implements Sender {
     await this.#transfers.settled()
   }
 
-  async #sendTransfers(items: ReadonlyMap<number, Settlement>): Promise<ReadonlySet<number>> {
-    const done = new Set<number>()
-    const parts = transfersByBank(items)
-    const failure = await this.#eachPart(parts, part => this.#pay(part, done))
-    if (done.size === 0 && failure !== undefined) throw failure
-    return done
-  }
-
-  /**
-   * Sends parts one after another. If a bank refuses a part, sends its items one by one, so that one of them does not
-   * block the others.
-   */
-  async #eachPart<T>(parts: readonly (readonly T[])[], send: (part: readonly T[]) => Promise<void>): Promise<unknown> {
-    let failure: unknown
-    for (const part of parts) {
-      try {
-        await send(part)
-      } catch (error) {
-        failure = error
-        if (part.length > 1 && isRefusal(error)) for (const one of part) await send([one]).catch(() => {})
-      }
-    }
-    return failure
-  }
-
-  /** Orders transfers, all at the same bank. */
-  async #pay(part: readonly OpenTransfer[], done: Set<number>): Promise<void> {
+  /** Orders transfers. */
+  async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
-    const peer = serviceNamed(this.#context.home.servicesFile, part[0]![1].transfer!.statement.bank, 'bank')
+    const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
     const results = await this.#transfer(peer, transfers).catch((error: unknown) => {
       if (part.length > 1 || !(error instanceof MupibError) || error.code !== 'conflict') throw error
       // a store that is now lost already had it paid, perhaps with different rounding
@@ -178,9 +158,8 @@ export class Outbox implements Sender {
     })
     const states = new Map(results.map(({ payload, state }) => [payload, state]))
     const paid = part.filter(([, { payload }]) => ['paid', 'repeated'].includes(states.get(payload) ?? ''))
-    for (const [number] of paid) done.add(number)
-    const failed = part.find(([number]) => !done.has(number))
-    if (failed) this.#transfers.lastFailure = states.get(failed[1].payload)
+    const failed = part.find(transfer => !paid.includes(transfer))
+    if (failed) this.#transfers.of(bank).lastFailure = states.get(failed[1].payload)
     const { money } = this.#context
     const time = Date.now()
     const operations = paid.flatMap(([number, settlement]) => [
@@ -189,6 +168,7 @@ export class Outbox implements Sender {
       ...(time > settlement.time + clocksDifferMs ? [money.putPaidLate(settlement.payload, time)] : []),
     ])
     await this.#context.write([{ operations }])
+    for (const [number] of paid) done(number)
   }
 
   async #transfer(peer: Peer, transfers: readonly StatementJson[]): Promise<TransferReply['results']> {
@@ -197,39 +177,33 @@ export class Outbox implements Sender {
     return reply.results
   }
 
-  async #sendRedemptions(items: ReadonlyMap<number, OpenRedemption>): Promise<ReadonlySet<number>> {
-    const done = new Set<number>()
-    const failure = await this.#eachPart(this.#partsOf(items), part => this.#redeem(part, done))
-    if (done.size > 0) this.#transfers.retry()
-    else if (failure !== undefined) throw failure
-    return done
-  }
-
-  /** Groups redemptions by bank, as many as fit into a request. */
-  #partsOf(items: ReadonlyMap<number, OpenRedemption>): Answered[][] {
-    const parts: { bank: string; chars: number; items: Answered[] }[] = []
+  /** Yields as many redemptions at a time as fit into a request. */
+  *#partsOf(items: ReadonlyMap<number, OpenRedemption>): Generator<Answered[]> {
+    let part: Answered[] = []
+    let chars = 0
     for (const [number, redemption] of items) {
-      const { user, number: block, bank } = redemption
+      const { user, number: block } = redemption
       const answer = toHex(encodeRecordAnswer(this.#context.store.blockAnswer(user, block)!.answer))
-      let part = parts.findLast(candidate => candidate.bank === bank)
-      if (!part || part.chars + answer.length > answersCharsMax) {
-        part = { bank, chars: 0, items: [] }
-        parts.push(part)
+      if (chars + answer.length > answersCharsMax) {
+        yield part
+        part = []
+        chars = 0
       }
-      part.chars += answer.length
-      part.items.push({ number, redemption, answer })
+      chars += answer.length
+      part.push({ number, redemption, answer })
     }
-    return parts.map(part => part.items)
+    yield part
   }
 
-  async #redeem(part: readonly Answered[], done: Set<number>): Promise<void> {
-    const peer = serviceNamed(this.#context.home.servicesFile, part[0]!.redemption.bank, 'bank')
+  async #redeem(bank: string, part: readonly Answered[], done: Done): Promise<void> {
+    const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
     const answers = part.map(({ answer }) => answer)
     const reply = await signedCall<RedemptionReply>(this.#caller, peer, 'POST', '/redemptions', { answers })
     const { results } = reply
     await this.#heard(peer, reply.startedAt)
     const time = Date.now()
     const { money, log } = this.#context
+    const redeemed: number[] = []
     const operations = part.flatMap(({ number, redemption }, at) => {
       const { state, amount } = results[at] ?? {}
       if ((state !== 'redeemed' && state !== 'repeated') || amount === undefined) return []
@@ -237,18 +211,19 @@ export class Outbox implements Sender {
         // the claim stays open, because what is certified is due
         const { user, number: block, amount: due } = redemption
         log({ kind: 'redemption_differs', user, block, amount, due })
-        this.#redemptions.lastFailure = 'redemption_differs'
+        this.#redemptions.of(bank).lastFailure = 'redemption_differs'
         return []
       }
-      done.add(number)
-      const { bank, isRepeat } = redemption
-      if (!isRepeat) this.#banks.add(bank, -redemption.amount)
+      redeemed.push(number)
+      if (!redemption.isRepeat) this.#banks.add(bank, -redemption.amount)
       return [
         ...forgettable(this.#redemptions, number).map(n => money.dropOpenRedemption(n)),
         money.putRedeemed(redemption, { bank, amount: BigInt(amount), time }),
       ]
     })
     await this.#context.write([{ operations }])
+    for (const number of redeemed) done(number)
+    if (redeemed.length > 0) this.#transfers.retry()
   }
 
   /**
@@ -272,25 +247,41 @@ export class Outbox implements Sender {
       for (const [number, payload] of await money.openTransfers()) {
         const settlement = money.settlement(payload)!
         newest = Math.max(newest, money.paidAt(settlement))
-        if (!this.#transfers.open.has(number)) this.#transfers.add(number, settlement)
+        const isTheirs = settlement.transfer!.statement.bank === bank
+        if (isTheirs && !this.#transfers.has(number)) this.#transfers.add(number, settlement)
       }
       for (const [number, redemption] of await money.openRedemptions())
-        if (!this.#redemptions.open.has(number)) this.#redemptions.add(number, redemption)
+        if (redemption.bank === bank && !this.#redemptions.has(number)) this.#redemptions.add(number, redemption)
       if (newest > booksUpTo + clocksDifferMs) await this.#repeatSince(bank, booksUpTo - clocksDifferMs)
     }
     await this.#context.write([{ operations: [money.putBankStart(bank, startedAt)] }])
   }
 
-  /** Sends everything again that a bank had to do since a time. */
+  /**
+   * Sends everything again that a bank had to do since a time, unless it is still open. A bank may claim a loss with
+   * every reply, so it waits twice as long for each further one.
+   */
   async #repeatSince(bank: string, time: number): Promise<void> {
     const { money, log } = this.#context
+    const restMs = this.#restMs.get(bank) ?? 0
+    this.#restMs.set(bank, Math.min(2 * restMs || repeatRestMs.first, repeatRestMs.most))
+    if (restMs > 0) await pause(restMs, undefined, { signal: this.#closing.signal })
+    const nameOf = ({ user, number }: OpenRedemption): string => `${user}/${number}`
+    const open = new Set([
+      ...[...this.#transfers.of(bank).open.values()].map(({ payload }) => payload),
+      ...[...this.#redemptions.of(bank).open.values()].map(nameOf),
+    ])
     const transfers: (readonly [number, Settlement])[] = []
     for await (const settlement of money.settlements())
-      if (money.paidAt(settlement) >= time && settlement.transfer?.statement.bank === bank)
+      if (
+        money.paidAt(settlement) >= time &&
+        settlement.transfer?.statement.bank === bank &&
+        !open.has(settlement.payload)
+      )
         transfers.push([this.next('transfer'), settlement])
     const redemptions: (readonly [number, OpenRedemption])[] = []
     for await (const redemption of money.redeemedSince(bank, time))
-      redemptions.push([this.next('redemption'), redemption])
+      if (!open.has(nameOf(redemption))) redemptions.push([this.next('redemption'), redemption])
     const operations = [
       ...transfers.map(([number, { payload }]) => money.putOpenTransfer(number, payload)),
       ...redemptions.map(([number, redemption]) => money.putOpenRedemption(number, redemption)),
@@ -311,30 +302,13 @@ export class Outbox implements Sender {
  * Returns the numbers that need not be kept once this one is confirmed: itself, if it is old, or the one that it
  * displaces among those to repeat.
  */
-function forgettable({ open, newest }: Pick<Worker<unknown>, 'open' | 'newest'>, number: number): number[] {
-  if (number <= newest - repeatedMax) return [number]
+function forgettable(workers: Pick<Workers<unknown>, 'has' | 'newest'>, number: number): number[] {
+  if (number <= workers.newest - repeatedMax) return [number]
   const pushed = number - repeatedMax
-  return pushed < 1 || open.has(pushed) ? [] : [pushed]
+  return pushed < 1 || workers.has(pushed) ? [] : [pushed]
 }
 
 type OpenTransfer = readonly [number, Settlement]
-
-/**
- * Groups transfers by the bank that each names, as many as fit into a request. One signed for another bank goes
- * there.
- */
-function transfersByBank(items: ReadonlyMap<number, Settlement>): OpenTransfer[][] {
-  const byBank = new Map<string, OpenTransfer[][]>()
-  for (const item of items) {
-    const { bank } = item[1].transfer!.statement
-    const parts = byBank.get(bank) ?? []
-    byBank.set(bank, parts)
-    const last = parts.at(-1)
-    if (last && last.length < transfersMax) last.push(item)
-    else parts.push([item])
-  }
-  return [...byBank.values()].flat()
-}
 
 interface Answered {
   readonly number: number
@@ -342,7 +316,3 @@ interface Answered {
   /** The ledger's certified answer to the block, in hex. */
   readonly answer: string
 }
-
-/** The bank answered and refused. */
-const isRefusal = (error: unknown): boolean =>
-  error instanceof MupibError && !['unreachable', 'timeout', 'stopped'].includes(error.code)

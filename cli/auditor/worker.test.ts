@@ -1,7 +1,7 @@
 // The outbox's worker: an order that cannot be carried out does not delay the others, and is tried again whatever
 // else arrives.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { Worker } from './worker.ts'
+import { Worker, Workers } from './worker.ts'
 
 let ending: AbortController
 beforeEach(() => {
@@ -12,16 +12,17 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
+const quiet = () => ({ signal: ending.signal, onFailure: () => {} })
+
 it('tries again in time what was stuck, under a stream of items that go through', async () => {
   let isBankUp = false
   const tries: number[] = []
   const worker = new Worker<string>({
     open: new Map([[1, 'stuck']]),
-    signal: ending.signal,
-    onFailure: () => {},
-    send: async items => {
+    ...quiet(),
+    send: async (items, done) => {
       if (items.has(1)) tries.push(performance.now())
-      return new Set([...items.keys()].filter(number => number !== 1 || isBankUp))
+      for (const number of items.keys()) if (number !== 1 || isBankUp) done(number)
     },
   })
   worker.start()
@@ -49,13 +50,11 @@ it('counts no attempt that was under way before it was asked to settle', async (
   const replies: (() => void)[] = []
   const worker = new Worker<string>({
     open: new Map([[1, 'one']]),
-    signal: ending.signal,
-    onFailure: () => {},
-    send: async items => {
-      if (isBankUp) return new Set(items.keys())
+    ...quiet(),
+    send: async (_items, done) => {
+      if (isBankUp) return done(1)
       sent()
       await new Promise<void>(resolve => replies.push(resolve))
-      return new Set()
     },
   })
   worker.start()
@@ -73,11 +72,10 @@ it('sends together what arrives one by one, and the first at once', async () => 
   const parts: number[] = []
   const worker = new Worker<string>({
     open: new Map(),
-    signal: ending.signal,
-    onFailure: () => {},
-    send: async items => {
+    ...quiet(),
+    send: async (items, done) => {
       parts.push(items.size)
-      return new Set(items.keys())
+      for (const number of items.keys()) done(number)
     },
   })
   worker.start()
@@ -92,6 +90,18 @@ it('sends together what arrives one by one, and the first at once', async () => 
 
 it('opens with however many items were left undone', () => {
   const open = new Map(Array.from({ length: 1_000_000 }, (_, at) => [at + 1, 'stuck']))
-  const worker = new Worker({ open, signal: ending.signal, onFailure: () => {}, send: async () => new Set() })
-  expect(worker.newest).toBe(open.size)
+  const workers = new Workers({ open, ...quiet(), bankOf: bank => bank, send: async () => {} })
+  expect(workers.newest).toBe(open.size)
+})
+
+it('serves other banks while one does not answer', async () => {
+  const workers = new Workers<string>({
+    open: new Map([[1, 'stalling']]),
+    ...quiet(),
+    bankOf: bank => bank,
+    send: async (bank, _items, done) => (bank === 'stalling' ? new Promise<void>(() => {}) : done(2)),
+  })
+  workers.start()
+  workers.add(2, 'honest')
+  await vi.waitFor(() => expect(workers.open()).toEqual(['stalling']))
 })

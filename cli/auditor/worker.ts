@@ -10,18 +10,19 @@ const retry = { firstMs: 200, capMs: 30_000 } as const
 /** Time from one attempt to the next in milliseconds, so that items that arrive one by one are sent together. */
 const gatherMs = 200
 
-/** What a worker needs: `send` sends items and returns which are done. */
+/** Ends an item at once. From then on it may be added again, even while others of its attempt are being sent. */
+export type Done = (number: number) => void
+
+/** What a worker needs. */
 export interface WorkerOptions<T> {
   readonly open: Map<number, T>
   readonly signal: AbortSignal
-  readonly send: (items: ReadonlyMap<number, T>) => Promise<ReadonlySet<number>>
+  readonly send: (items: ReadonlyMap<number, T>, done: Done) => Promise<void>
   readonly onFailure: (error: MupibError) => void
 }
 
 export class Worker<T> {
   readonly open: Map<number, T>
-  /** The highest number so far. */
-  newest: number
   /** Items that failed and wait for their next attempt. */
   readonly #stuck = new Set<number>()
   /** When to retry, by the monotonic clock, however much is added meanwhile; undefined if nothing is stuck. */
@@ -39,7 +40,6 @@ export class Worker<T> {
 
   constructor(options: WorkerOptions<T>) {
     this.open = options.open
-    this.newest = [...options.open.keys()].reduce((most, number) => Math.max(most, number), 0)
     this.#options = options
   }
 
@@ -49,7 +49,6 @@ export class Worker<T> {
 
   add(number: number, item: T): void {
     this.open.set(number, item)
-    this.newest = Math.max(this.newest, number)
     if (!this.#isGathering) this.#wake()
   }
 
@@ -106,21 +105,21 @@ export class Worker<T> {
 
   /** Returns whether anything was done. */
   async #attempt(due: ReadonlyMap<number, T>): Promise<boolean> {
+    const left = new Set(due.keys())
     try {
-      const done = await this.#options.send(due)
-      for (const number of due.keys())
-        if (done.has(number)) this.open.delete(number)
-        else this.#stuck.add(number)
-      if (done.size === due.size) this.lastFailure = undefined
-      return done.size > 0
+      await this.#options.send(due, number => {
+        left.delete(number)
+        this.open.delete(number)
+      })
     } catch (error) {
       if (this.#options.signal.aborted) return false
       const failure = toMupibError(error)
       this.lastFailure = failure.code
       this.#options.onFailure(failure)
-      for (const number of due.keys()) this.#stuck.add(number)
-      return false
     }
+    for (const number of left) this.#stuck.add(number)
+    if (left.size === 0) this.lastFailure = undefined
+    return left.size < due.size
   }
 
   /** Sleeps until something wakes it or the time is over. */
@@ -134,5 +133,78 @@ export class Worker<T> {
     const over = pause(forMs, undefined, { signal: AbortSignal.any([waking.signal, this.#options.signal]) })
     await Promise.race([woken, over.catch(() => {})])
     waking.abort()
+  }
+}
+
+interface WorkersOptions<T> extends Omit<WorkerOptions<T>, 'send'> {
+  readonly bankOf: (item: T) => string
+  /** Sends items that are all for this bank. */
+  readonly send: (bank: string, items: ReadonlyMap<number, T>, done: Done) => Promise<void>
+}
+
+/** One worker for each bank, so that a bank that stalls delays only what is meant for it. */
+export class Workers<T> {
+  /** The highest number so far. */
+  newest = 0
+  readonly #options: WorkersOptions<T>
+  readonly #byBank = new Map<string, Worker<T>>()
+  #isStarted = false
+
+  constructor(options: WorkersOptions<T>) {
+    this.#options = options
+    for (const [number, item] of options.open) this.add(number, item)
+  }
+
+  of(bank: string): Worker<T> {
+    const known = this.#byBank.get(bank)
+    if (known) return known
+    const worker = new Worker<T>({
+      ...this.#options,
+      open: new Map(),
+      send: (items, done) => this.#options.send(bank, items, done),
+    })
+    this.#byBank.set(bank, worker)
+    if (this.#isStarted) worker.start()
+    return worker
+  }
+
+  get #all(): Worker<T>[] {
+    return [...this.#byBank.values()]
+  }
+
+  start(): void {
+    this.#isStarted = true
+    for (const worker of this.#all) worker.start()
+  }
+
+  add(number: number, item: T): void {
+    this.newest = Math.max(this.newest, number)
+    this.of(this.#options.bankOf(item)).add(number, item)
+  }
+
+  has(number: number): boolean {
+    return this.#all.some(({ open }) => open.has(number))
+  }
+
+  open(): T[] {
+    return this.#all.flatMap(({ open }) => [...open.values()])
+  }
+
+  status(): { readonly open: number; readonly lastFailure?: string } {
+    const open = this.#all.reduce((sum, worker) => sum + worker.open.size, 0)
+    const lastFailure = this.#all.find(worker => worker.lastFailure !== undefined)?.lastFailure
+    return { open, ...(lastFailure === undefined ? {} : { lastFailure }) }
+  }
+
+  retry(): void {
+    for (const worker of this.#all) worker.retry()
+  }
+
+  async settled(): Promise<void> {
+    await Promise.all(this.#all.map(worker => worker.settled()))
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#all.map(worker => worker.close()))
   }
 }

@@ -148,8 +148,8 @@ export const auditorBugs: readonly PlantedBug[] = [
     'an order that a bank did not answer is not repeated',
     change(
       'cli/auditor/worker.ts',
-      '      for (const number of due.keys()) this.#stuck.add(number)\n',
-      '      for (const number of due.keys()) BUG ? this.open.delete(number) : this.#stuck.add(number)\n',
+      '      this.#options.onFailure(failure)\n',
+      '      this.#options.onFailure(failure)\n      if (BUG) for (const number of left) left.delete(number) && this.open.delete(number)\n',
     ),
   ),
 ]
