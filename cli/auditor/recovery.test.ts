@@ -88,6 +88,10 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   await buy(wallet, 2n, 2n)
   await auditor.outbox.settled()
   expect(earned()).toBe(5n)
+  // one transfer that no bank takes does not keep the others from it
+  const [, , first] = await till.sales()
+  const forged = { ...first!.transfer!, signature: new Uint8Array(64) }
+  await till.store.putStatus(first!.digest, { ...first!, transfer: forged })
 
   const { ledger, genesis } = world.net
   const { name, role, certificate, tokenValue } = genesis.members.find(member => member.role === 'auditor')!
