@@ -23,6 +23,7 @@ import {
   type SignedParts,
   signedParts,
 } from '../shared/payment.ts'
+import { UnpaidStorage } from '../shared/unpaid-storage.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
 import { factsOf, staticRefusal } from './check.ts'
 import type { Change, Context } from './context.ts'
@@ -67,6 +68,7 @@ export class Intake {
    * revoked since.
    */
   readonly #formerChecks: CertificateChecks
+  readonly #unpaid = new UnpaidStorage()
   #payments = 0
 
   constructor(context: Context, parts: IntakeParts) {
@@ -102,11 +104,13 @@ export class Intake {
     checkHolder(payment)
     if (!verifyPayload(digest, payment.holder, payment.signature))
       return this.#turnAway('forged_holder_signature', digest, presented, vendor)
-    if (!lost) this.#checkTime(payment)
+    if (!lost) this.#checkNew(payment)
     this.#parts.queues.introduce(user)
     if (lost) this.#lost.take(digest, lost, presented, this.#keptOf(presented, vendor), vendor)
     else this.#take(digest, presented, vendor)
-    return (await this.#parts.authorizations.told(digest))!
+    const told = (await this.#parts.authorizations.told(digest))!
+    if (told.statement.answer === 'declined') this.#unpaid.count(toHex(payment.holder), payment.tokens.length)
+    return told
   }
 
   /** Checks that the vendor signed this presentation of this payment for this auditor. */
@@ -161,9 +165,10 @@ export class Intake {
 
   /**
    * Refuses a payment that is dated ahead, because its time must tell whether an earlier store may have answered it.
-   * Throws `too_early`.
+   * Throws `too_early`, and `rate_limited` if too many of its user's were refused.
    */
-  #checkTime({ time }: PresentedPayment): void {
+  #checkNew({ time, holder }: PresentedPayment): void {
+    this.#unpaid.check(toHex(holder))
     if (time > Date.now() + this.#context.home.genesis.timing.driftMs)
       throw new MupibError('too_early', "the payment is dated ahead of this auditor's clock", { field: 'time' })
   }
@@ -206,7 +211,7 @@ export class Intake {
   /**
    * Returns the authorization on a holder's own payment. If it was never presented, the holder gets `not_queued`
    * after the deadline, and the payment will never be accepted. Throws `too_early`, `holder_mismatch`,
-   * `bad_signature`, `bad_input`.
+   * `bad_signature`, `bad_input`, `rate_limited`.
    */
   async inquire(payment: PresentedPayment, caller: Certificate): Promise<SignedAuthorization> {
     const digest = paymentDigest(this.#context.home.network, payment)
@@ -218,7 +223,7 @@ export class Intake {
       refuse('bad_signature', 'the payment is not signed by its holder', 'signature')
     if (auditor !== this.#context.home.name) refuse('bad_input', `the payment is for ${auditor}`, 'auditor')
     if (!this.#parts.authorizations.known(digest)) {
-      this.#checkTime(payment)
+      this.#checkNew(payment)
       const { store, home } = this.#context
       const recoveredAt = store.recoveredAt()
       // its vendor may have it from a store that is lost, and has as long to show it as a new payment has
@@ -229,6 +234,7 @@ export class Intake {
           hint: `ask again after ${isoTime(until)}`,
         })
       const answer = isLost ? ({ answer: 'declined', reason: storeLost } as const) : ({ answer: 'not_queued' } as const)
+      this.#unpaid.count(toHex(payment.holder), 0)
       await this.#context.write([this.#parts.authorizations.rule(digest, answer)])
     }
     return (await this.#parts.authorizations.told(digest))!

@@ -11,6 +11,7 @@ import type { Identity } from '../shared/identity.ts'
 import { presentedToJson } from '../shared/payment.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
+import { weighNextRefusal } from '../testing/homes.ts'
 import { kept } from '../testing/party-world.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { auditBooks } from './audit.ts'
@@ -316,6 +317,22 @@ describe('money', () => {
     await vi.waitFor(() => expect(auditor.outbox.openRedemptions()).toEqual([]), { timeout: 5_000 })
     expect((await riskJson(auditor))[0]).toMatchObject({ paid: 0n, margin: 3n, received: 3n, risk: '-3' })
   })
+})
+
+it('an auditor stores only so many refused payments and empty inquiries of one user in a day', async () => {
+  await started()
+  const auditor = await open()
+  const [declined, inquiring, honest] = [await world.user(1), await world.user(1), await world.user(1)]
+  const late = { details: { deadline: Date.now() - 1 } }
+  const inquire = () =>
+    auditor.intake.inquire(world.pay(inquiring, inquiring.tokens, late), inquiring.identity.certificate)
+  weighNextRefusal()
+  expect((await world.buy(auditor, declined, declined.tokens, late)).said).toMatch('declined')
+  await expect(world.buy(auditor, declined, declined.tokens)).rejects.toMatchObject({ code: 'rate_limited' })
+  weighNextRefusal()
+  expect(said(await inquire())).toBe('not_queued')
+  await expect(inquire()).rejects.toMatchObject({ code: 'rate_limited' })
+  expect((await world.buy(auditor, honest, honest.tokens)).said).toBe('approved')
 })
 
 describe('over HTTP', () => {

@@ -1,6 +1,8 @@
 // Homes of banks and auditors on disk, and a user who pays, for tests with scripted validators.
+
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import { vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import type { SigningKey } from '../../proto/keys.ts'
@@ -10,6 +12,7 @@ import { signPayload } from '../../proto/token.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { informationDigest } from '../shared/information.ts'
 import { type PresentedPayment, paymentDigest } from '../shared/payment.ts'
+import { UnpaidStorage } from '../shared/unpaid-storage.ts'
 
 /** Writes the home of a bank or an auditor, with `more` in its config. Returns the folder. */
 export function writeHome(
@@ -65,3 +68,12 @@ export function altered(token: LooseToken): LooseToken {
 }
 
 export const userKey = (name: string): SigningKey => keyOf(`user ${name}`)
+
+/** Makes the next refused payment that a service counts weigh as much as more than a day's. */
+export function weighNextRefusal(): void {
+  const { count } = UnpaidStorage.prototype
+  const spy = vi.spyOn(UnpaidStorage.prototype, 'count').mockImplementation(function (this: UnpaidStorage, user) {
+    spy.mockRestore()
+    count.call(this, user, 1_000_000)
+  })
+}

@@ -1,0 +1,34 @@
+// Limits what a user can make a service store for nothing. Refused payments are kept, because the answer to each must
+// stay the same, and even a blocked user can sign new ones all day.
+import { LRUCache } from 'lru-cache'
+import { MupibError } from '../../proto/errors.ts'
+
+const dayMs = 86_400_000
+
+/** What a user may have stored for nothing in a day, in bytes: some 20,000 usual payments. */
+const unpaidBytesPerDay = 64 * 1024 * 1024
+
+/** About what a payment takes with its statements, and each of its tokens, in bytes. */
+const paymentBytes = 2_048
+const tokenBytes = 200
+
+export class UnpaidStorage {
+  /** When each user's bytes will have been paid off, by the monotonic clock. */
+  readonly #dueAt = new LRUCache<string, number>({ max: 100_000 })
+
+  /** Counts a payment of so many tokens that was stored and refused. */
+  count(user: string, tokens: number): void {
+    const ms = ((paymentBytes + tokens * tokenBytes) / unpaidBytesPerDay) * dayMs
+    this.#dueAt.set(user, Math.max(this.#dueAt.get(user) ?? 0, performance.now()) + ms)
+  }
+
+  /** Throws `rate_limited` while a user is more than a day ahead. */
+  check(user: string): void {
+    const retryAfterMs = Math.ceil((this.#dueAt.get(user) ?? 0) - performance.now() - dayMs)
+    if (retryAfterMs <= 0) return
+    throw new MupibError('rate_limited', 'too many payments of this user were refused', {
+      hint: `try again in ${Math.ceil(retryAfterMs / 60_000)} min`,
+      retryAfterMs,
+    })
+  }
+}
