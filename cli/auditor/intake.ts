@@ -260,13 +260,16 @@ export class Intake {
 
   /**
    * Returns the authorization on a payment to its vendor or holder. With `wait`, waits up to half a minute for the
-   * final one. Throws `not_found`.
+   * final one. Throws `not_found`, with the `time` until which none was accepted.
    */
   async authorization(digest: Digest, wait: boolean, caller: Certificate): Promise<SignedAuthorization> {
-    const kept = this.#presentedTo(digest, caller)
+    const time = Date.now()
     const { authorizations } = this.#parts
+    // one that was accepted a moment ago is still being written
+    await authorizations.told(digest)
+    const kept = this.#presentedTo(digest, caller)
     const authorization = kept && (await (wait ? authorizations.after(digest, waitMsMax) : authorizations.told(digest)))
-    if (!authorization) throw new MupibError('not_found', `no payment ${digest} was presented here`)
+    if (!authorization) throw new MupibError('not_found', `no payment ${digest} was presented here`, { time })
     return authorization
   }
 

@@ -335,6 +335,17 @@ it('an auditor stores only so many refused payments and empty inquiries of one u
   expect((await world.buy(auditor, honest, honest.tokens)).said).toBe('approved')
 })
 
+it('an auditor denies no payment that it is still writing, and dates its denials', async () => {
+  await started()
+  const auditor = await open()
+  const user = await world.user(1)
+  const payment = world.pay(user, user.tokens)
+  const ask = () => auditor.intake.authorization(world.digest(payment), false, world.vendor.certificate)
+  await expect(ask()).rejects.toMatchObject({ code: 'not_found', fields: { time: expect.any(Number) } })
+  const presenting = auditor.intake.present(world.presented(user, payment, world.vendor), world.vendor.certificate)
+  expect(await ask()).toEqual(await presenting)
+})
+
 describe('over HTTP', () => {
   it('vendors present, holders inquire, banks and vendors ask for trust, and nobody asks for what is not theirs', async () => {
     await started()

@@ -111,6 +111,8 @@ export class ScriptedAuditor {
   /** What it says about every user's trust and every token. */
   trust: object = { blockSize: 100, blocked: false }
   tokenState: (serial: string) => string = () => 'unknown'
+  /** How far its clock is behind, in milliseconds. */
+  behindMs = 0
   /** What it says about members: nothing, whatever the ledger decided. */
   members: object = {}
 
@@ -169,7 +171,7 @@ export class ScriptedAuditor {
 
   #known(digest: Digest): StatementJson {
     const authorization = this.authorizations.get(digest)
-    if (!authorization) throw new MupibError('not_found', 'no such payment')
+    if (!authorization) throw new MupibError('not_found', 'no such payment', { time: Date.now() - this.behindMs })
     return authorization
   }
 

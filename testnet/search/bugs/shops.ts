@@ -37,8 +37,8 @@ export const shopBugs: readonly PlantedBug[] = [
     'the till refuses a sale after its deadline, although the auditor may have approved it',
     change(
       till,
-      'if (isOver && authorization === undefined && (await this.#auditors.isUnknown(auditor, digest)))',
-      'if (isOver && authorization === undefined && (BUG || (await this.#auditors.isUnknown(auditor, digest))))',
+      '(await this.#auditors.isUnknown(auditor, digest, end))',
+      '(BUG || (await this.#auditors.isUnknown(auditor, digest, end)))',
     ),
   ),
   bugInDeath(
