@@ -470,6 +470,15 @@ describe('sequenceHead', () => {
     expect((await client.sequenceHead('return')).number).toBe(0)
   })
 
+  it('is one that the first to answer can prove, although a quorum then names an older', async () => {
+    const { net, client } = await setUp()
+    const record = publication(net)
+    await client.submit(record)
+    for (const validator of net.validators.slice(1))
+      validator.script = later(200, { type: 'sequenceHead', number: 0, digest: zeroDigest })
+    expect(await client.sequenceHead('publication')).toEqual({ number: 1, digest: record.digest })
+  })
+
   it('answers with f+1 of four connected', async () => {
     const net = await createTestNetwork()
     toClose.push(net)

@@ -125,7 +125,7 @@ export class HeadQuestion extends Question<ReportedHeads> {
     if (!agreed && !isLate && !this.haveAllAnswered(({ index }) => this.#heads.has(index))) return
     const confirmed = highestConfirmed(heads, faults + 1)
     if (confirmed) {
-      const claimed = agreed ? [] : heads.filter(({ number }) => number > confirmed.number)
+      const claimed = heads.filter(({ number }) => number > confirmed.number)
       this.settle({ confirmed, claimed: claimed.sort((a, b) => b.number - a.number) })
     } else if (this.#askAgainAt === Number.POSITIVE_INFINITY) {
       // the answers differ while a block becomes final, but not a moment later
