@@ -60,6 +60,16 @@ it('asks for less, and waits longer for it, until a slow link can answer', async
   expect(asked.find(({ slowness }) => slowness === 3)!.timeoutMs).toBe(8 * asked[0]!.timeoutMs)
 })
 
+it('takes a request that failed at once for no fast answer', async () => {
+  let failures = 0
+  const asked = await pursue(1, ({ slowness }) => {
+    if (slowness === 2 && failures++ < 3) throw new MupibError('unreachable', 'its stream was cut')
+    return slowness < 2
+  })
+  const slownesses = asked.map(({ slowness }) => slowness)
+  expect(slownesses).toEqual(slownesses.toSorted())
+})
+
 it('asks a peer that was too slow only once while others answer', async () => {
   const asked = await pursue(20, ({ peer }) => peer === 1)
   expect(asked.filter(({ peer }) => peer === 1)).toHaveLength(1)

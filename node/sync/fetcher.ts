@@ -54,6 +54,9 @@ interface Pace {
   timeout: 'slow' | 'silent' | undefined
 }
 
+/** How a request ended; undefined if the peer refused or went away, which says nothing about its link. */
+type Asked = FetchResponse | 'timeout' | undefined
+
 /**
  * Decides whom one fetch asks, and with how much patience. A peer that is slow on purpose gets a small share of the
  * time, and one that was slow by chance is asked again, whatever the others do. Only a majority affects how others are
@@ -93,14 +96,15 @@ class Paces {
   }
 
   /** Notes how long a request on these terms took. */
-  note(peer: number, { slowness, timeoutMs }: ReturnType<Paces['termsFor']>, tookMs: number, isTimeout: boolean): void {
+  note(peer: number, { slowness, timeoutMs }: ReturnType<Paces['termsFor']>, tookMs: number, end: Asked): void {
+    const isTimeout = end === 'timeout'
     const pace = this.#of(peer)
     pace.restsUntil = performance.now() + restFactor * tookMs
     // A peer that fell silent says nothing about its link.
     if (isTimeout) pace.timeout = tookMs >= timeoutMs ? 'slow' : 'silent'
     else pace.timeout = undefined
     if (pace.timeout === 'slow') pace.slowness = Math.min(slowness + 1, slownessMost)
-    else if (!isTimeout && tookMs < timeoutMs / 4) pace.slowness = Math.max(pace.slowness - 1, 0)
+    else if (end && !isTimeout && tookMs < timeoutMs / 4) pace.slowness = Math.max(pace.slowness - 1, 0)
   }
 }
 
@@ -165,7 +169,7 @@ export class Fetcher {
         const terms = paces.termsFor(peer, peers)
         const askedAt = performance.now()
         const response = await this.#ask(peer, request(terms.slowness), terms)
-        paces.note(peer, terms, performance.now() - askedAt, response === 'timeout')
+        paces.note(peer, terms, performance.now() - askedAt, response)
         if (response === 'timeout') continue
         const outcome = response && (await this.#attempt(peer, response, attempt))
         if (outcome === 'done') return
@@ -180,7 +184,7 @@ export class Fetcher {
     }
   }
 
-  async #ask(peer: number, request: FetchRequest, patience: Patience): Promise<FetchResponse | 'timeout' | undefined> {
+  async #ask(peer: number, request: FetchRequest, patience: Patience): Promise<Asked> {
     try {
       return await this.#ports.request(peer, request, patience)
     } catch (error) {
