@@ -12,11 +12,12 @@ import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
+import type { PartyLog } from '../shared/party-log.ts'
 import { atMost } from '../shared/timers.ts'
 import { Accusations } from './accusations.ts'
 import { Authorizations, type SignedAuthorization } from './authorizations.ts'
 import { Channels } from './channels.ts'
-import { type AuditorHome, type AuditorLog, Context } from './context.ts'
+import { type AuditorHome, Context } from './context.ts'
 import { BankExposure } from './exposure.ts'
 import { Findings } from './findings.ts'
 import { Intake, waitMsMax } from './intake.ts'
@@ -31,7 +32,7 @@ export interface AuditorOptions {
   readonly home: AuditorHome
   /** The store; opened where the home says if omitted. */
   readonly database?: Database
-  readonly log?: AuditorLog
+  readonly log?: PartyLog
   /** Continues from the ledger although the store is an old copy, or empty. */
   readonly recover?: boolean
 }

@@ -1,9 +1,11 @@
 // What the parts of an auditor share: its home, its rows, and its log. Changes are collected and written at once;
 // whatever must follow a write happens once it is on disk.
+
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import type { TrustTerms } from '../../proto/records.ts'
 import type { ActorHome } from '../shared/actor-home.ts'
 import { LedgerShares } from '../shared/ledger-shares.ts'
+import type { PartyLog } from '../shared/party-log.ts'
 import { MoneyStore } from './money-store.ts'
 import { Newest } from './purchases.ts'
 import type { EarlyChecking } from './rules.ts'
@@ -28,8 +30,6 @@ export interface AuditorSettings {
 
 export type AuditorHome = ActorHome & { readonly own: AuditorSettings }
 
-export type AuditorLog = (event: { readonly kind: string; readonly [field: string]: unknown }) => void
-
 /** Changed rows, and what to do after they are written. */
 export interface Change {
   readonly operations: readonly WriteOp[]
@@ -38,7 +38,7 @@ export interface Change {
 
 export class Context {
   readonly home: AuditorHome
-  readonly log: AuditorLog
+  readonly log: PartyLog
   readonly store: AuditorStore
   readonly trust: TrustStore
   readonly money: MoneyStore
@@ -51,7 +51,7 @@ export class Context {
   #isClosing = false
   #lastWrite: Promise<void> = Promise.resolve()
 
-  constructor(home: AuditorHome, database: Database, log: AuditorLog) {
+  constructor(home: AuditorHome, database: Database, log: PartyLog) {
     this.home = home
     this.log = log
     this.store = new AuditorStore(database)

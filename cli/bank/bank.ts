@@ -20,6 +20,7 @@ import type { ChannelBook, ChannelShown } from '../channel/escrow/book.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
 import { type DecisionBooks, OwnRecords } from '../shared/own-records.ts'
+import type { PartyLog } from '../shared/party-log.ts'
 import type { GivenBack } from '../shared/payment.ts'
 import { nextInSequence, type OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
@@ -27,7 +28,7 @@ import { type Account, referenceBytesMax } from './account-store.ts'
 import { type AccountId, depositEvent } from './accounts.ts'
 import type { OpeningRequest } from './channel-rules.ts'
 import { Channels } from './channels.ts'
-import { type BankLog, Context } from './context.ts'
+import { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
 import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
@@ -63,7 +64,7 @@ export interface BankOptions {
    * out again.
    */
   readonly recover?: boolean
-  readonly log?: BankLog
+  readonly log?: PartyLog
   /** Used instead of the home's store. */
   readonly database?: Database
 }

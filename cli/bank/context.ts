@@ -1,5 +1,6 @@
 // What the parts of a bank share: its home, its rows, turns for things that must not change at once, and writes whose
 // failure stops the bank.
+
 import { createSignatureCheck } from '../../node/checked-signatures.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -10,6 +11,7 @@ import { decodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
 import { LedgerShares } from '../shared/ledger-shares.ts'
 import type { OwnRecordStore } from '../shared/own-record-store.ts'
+import type { PartyLog } from '../shared/party-log.ts'
 import { Turn } from '../shared/turn.ts'
 import { AccountStore } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
@@ -19,11 +21,9 @@ import type { BankHome } from './home.ts'
 import { ReputationStore } from './reputation-store.ts'
 import { type BankSequence, BankStore, createRecordStore } from './store.ts'
 
-export type BankLog = (event: { readonly kind: string; readonly [field: string]: unknown }) => void
-
 export class Context {
   readonly home: BankHome
-  readonly log: BankLog
+  readonly log: PartyLog
   readonly tokens: BankStore
   readonly records: OwnRecordStore<BankSequence>
   readonly accounts: AccountStore
@@ -45,7 +45,7 @@ export class Context {
   readonly #check = createSignatureCheck()
   #fail!: (error: unknown) => void
 
-  constructor(home: BankHome, database: Database, log: BankLog) {
+  constructor(home: BankHome, database: Database, log: PartyLog) {
     this.home = home
     this.log = log
     this.tokens = new BankStore(database)

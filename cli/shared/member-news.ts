@@ -1,5 +1,6 @@
 // Lets tills and wallets, which do not reach the ledger, learn about members and revocations: their bank and auditors
 // pass on the authority's records. All of them are asked, so one can hide news only if the others do too.
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
 import type { Database } from '../../node/storage/database.ts'
@@ -10,6 +11,7 @@ import { toMupibError } from './errors.ts'
 import { longPollMsMin, signedCall } from './http.ts'
 import { CertificateChecks } from './identity.ts'
 import { type AuthorityKind, authorityKinds, checkPage, MemberBook } from './member-book.ts'
+import type { PartyLog } from './party-log.ts'
 import { serviceNamed } from './services.ts'
 
 /** How long a wallet waits for answers before it acts, in milliseconds. */
@@ -46,7 +48,7 @@ interface NewsOptions {
   readonly bank: string
   readonly auditors: readonly string[]
   readonly losses?: Losses
-  readonly log?: (event: { readonly kind: string; readonly [field: string]: unknown }) => void
+  readonly log?: PartyLog
 }
 
 export class MemberNews {

@@ -1,5 +1,6 @@
 // A bank's or an auditor's own records on the ledger: numbered, submitted, and decided in order. Each is on disk
 // before it is submitted, and found again after a crash. sequence.ts has the rules.
+
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -7,6 +8,7 @@ import type { Digest } from '../../proto/hash.ts'
 import type { LedgerRecord, SignedRecord } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import type { KeptAnswer, OwnRecordStore, SequenceKind } from './own-record-store.ts'
+import type { PartyLog } from './party-log.ts'
 import {
   appendToSequence,
   checkAgainstLedger,
@@ -38,7 +40,7 @@ export interface OwnRecordsParts<K extends SequenceKind> {
   readonly turns: Turn
   readonly books: DecisionBooks<K>
   readonly write: (operations: readonly WriteOp[]) => Promise<void>
-  readonly log: (event: { readonly kind: string; readonly [field: string]: unknown }) => void
+  readonly log: PartyLog
 }
 
 export class OwnRecords<K extends SequenceKind> {

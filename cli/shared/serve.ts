@@ -1,15 +1,14 @@
 // Runs a bank, an auditor or a till as a process, from its first check to its graceful stop. Import it late: an error
 // in the arguments should not wait for Fastify and libp2p to load.
+
 import Fastify, { type FastifyInstance } from 'fastify'
 import { createLog, type Log } from '../../node/monitoring/events.ts'
 import type { ServiceHome } from './actor-home.ts'
 import type { Output } from './output.ts'
+import type { PartyLog } from './party-log.ts'
 import { listen, requestError, runService, type Service } from './server.ts'
 import { addMetrics } from './service-metrics.ts'
 import { addCopyRoute } from './store-copies.ts'
-
-/** Writes an event to a party's log. */
-export type PartyLog = (event: { readonly kind: string }) => void
 
 /** A party that is open, with its routes. */
 export interface OpenParty extends Service {

@@ -1,6 +1,7 @@
 // Channels as banks and auditors keep them. Both follow the ledger, submit openings and claims for the parties, and
 // tell them about their channels. The owner of the book decides what follows for its money. Rules BE2 to BE4 are in
 // rules.ts.
+
 import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../../node/client/types.ts'
 import { claimRefusal, proofRefusal } from '../../../node/ledger/channels.ts'
 import type { WriteOp } from '../../../node/storage/database.ts'
@@ -14,6 +15,7 @@ import type { RecordAnswer } from '../../../proto/wire/codec.ts'
 import type { ActorHome } from '../../shared/actor-home.ts'
 import { decidedRecords } from '../../shared/decided-records.ts'
 import type { LedgerShares } from '../../shared/ledger-shares.ts'
+import type { PartyLog } from '../../shared/party-log.ts'
 import { stoppedError, type Turn } from '../../shared/turn.ts'
 import { ChannelNews, type ChannelNewsPage, type NewsRequest } from './news.ts'
 import { ChannelRelay, type ChannelRequest } from './relay.ts'
@@ -25,7 +27,7 @@ export interface ChannelContext {
   readonly home: Pick<ActorHome, 'network' | 'fingerprint' | 'key'>
   readonly channels: ChannelStore
   readonly shares: LedgerShares
-  readonly log: (event: { readonly kind: string; readonly [field: string]: unknown }) => void
+  readonly log: PartyLog
   /** Stored channels change in these turns. */
   readonly books: Turn
   /** The owner cannot continue. */
