@@ -7,6 +7,7 @@ import { type Shopper, unlessBug } from '../../load/shopper.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
 import type { MoneySeen, Seen } from '../history.ts'
+import type { StoredChain } from './stores.ts'
 
 const answerLimitMs = 15_000
 const flushLimitMs = 20_000
@@ -129,14 +130,17 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
 /** Counts every token where its holder, the bank or the ledger has it. */
 export function countMoney(
   { issued, accounts }: BooksSeen,
-  consumed: ReadonlySet<string>,
+  { consumed, late }: StoredChain,
   holders: readonly Shopper[],
 ): MoneySeen {
   const sum = (of: (row: BankRow) => number): number => issued.reduce((total, row) => total + of(row), 0)
   const expired = new Set(issued.filter(row => row.expired > 0).map(({ publication }) => `bank-${publication}`))
+  const isBooked = (serial: string): boolean => expired.has(serial.slice(0, serial.lastIndexOf('-')))
+  // the bank books a publication only once auditors have had time to redeem
+  const unbooked = [...late].filter(serial => !isBooked(serial))
   const gone = {
     isConsumed: (serial: string) => consumed.has(serial),
-    isExpired: (serial: string) => expired.has(serial.slice(0, serial.lastIndexOf('-'))),
+    isExpired: (serial: string) => isBooked(serial) || late.has(serial),
   }
   const held = holders.map(holder => holder.held(gone))
   const redeemed = sum(row => row.redeemed)
@@ -150,7 +154,7 @@ export function countMoney(
     consumedUnredeemed: due - paid,
     redeemed,
     takenBack: sum(row => row.returned),
-    expiredUnspent: sum(row => row.expired),
+    expiredUnspent: sum(row => row.expired) + unbooked.length,
     books: accounts,
   }
 }

@@ -200,7 +200,7 @@ export async function finishReading(run: RealRun, { progress }: EngineOptions): 
     if (books) {
       recorder.see({
         type: 'money',
-        money: countMoney(books, chain.consumed, [...purchases.shoppers, ...probes.holders]),
+        money: countMoney(books, chain, [...purchases.shoppers, ...probes.holders]),
       })
       for (const insurance of books.insurance) recorder.see(insurance)
     }

@@ -30,6 +30,8 @@ export interface StoredChain {
   readonly records: readonly StoredRecord[]
   /** Serials of the tokens that token blocks consumed. */
   readonly consumed: ReadonlySet<string>
+  /** Serials of unused tokens that came to the ledger after their expiry. */
+  readonly late: ReadonlySet<string>
 }
 
 async function reading<T>(actor: Actor, read: (database: Database, genesis: Genesis) => Promise<T>): Promise<T> {
@@ -153,7 +155,8 @@ export function readChain(actor: Actor): Promise<StoredChain> {
     const members = new Members(genesis)
     const records: StoredRecord[] = []
     const consumed = new Set<string>()
-    const uses = new Set<string>()
+    const late = new Set<string>()
+    const firstUses = new Map<string, string>()
     for (let height = 1; height <= (chain.tipHeight() ?? 0); height++) {
       for (const digest of chain.mustHave(height).block.records) {
         const { record } = decodeRecord(chain.recordBytes(digest)!)
@@ -168,9 +171,11 @@ export function readChain(actor: Actor): Promise<StoredChain> {
           for (const token of decodeTransactionVerdict(leaf).tokens) {
             verdicts[token.verdict] += 1
             const serial = `${members.at(token.bank, 0).signer}-${token.publication}-${token.index}`
-            if (token.verdict === '10' && !uses.has(`${token.firstUse?.record} ${serial}`)) unfounded.push(serial)
+            if (token.verdict === '10' && (firstUses.get(serial) ?? '') !== token.firstUse?.record)
+              unfounded.push(serial)
+            if (token.reason === 'expired' && !firstUses.has(serial)) late.add(serial)
             if (token.use !== 'consumed') continue
-            uses.add(`${digest} ${serial}`)
+            firstUses.set(serial, digest)
             // what its holder signed for another auditor counts for nothing
             if (kind === 'tokenBlock' && by.signer !== thiefClient) used.push(serial)
           }
@@ -179,6 +184,6 @@ export function readChain(actor: Actor): Promise<StoredChain> {
         records.push({ ...seen, ...detailsOf(record, user, verdicts['01']) })
       }
     }
-    return { records, consumed }
+    return { records, consumed, late }
   })
 }
