@@ -7,6 +7,7 @@ import { toMupibError } from '../../../cli/shared/errors.ts'
 import { getJson } from '../../../cli/shared/exchange.ts'
 import { readJson } from '../../../cli/shared/files.ts'
 import { readRunFile } from '../../../cli/shared/run-file.ts'
+import { TurnOfEach } from '../../../cli/shared/turn.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
 import {
@@ -61,6 +62,8 @@ export class Field {
   readonly #replaced = new Set<string>()
   /** Members whose certificate is dead. Validators do not let them in, so they never become ready again. */
   readonly revoked = new Set<string>()
+  /** A member gets one new certificate after the other: each must fit the key that it has then. */
+  readonly certifying = new TurnOfEach<string>()
   /** Looks at a process that died, before it is started again. */
   inspect: ((name: string) => Promise<void>) | undefined
   readonly #over = new AbortController()

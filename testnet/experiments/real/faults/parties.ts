@@ -194,29 +194,32 @@ export const revoke: Begin<'revoke'> = async (context, { member }) => {
 
 export const renew: Begin<'renew'> = async (context, { member }) => {
   const { field } = context
-  decide(context, `the renewal of ${member}`, async asking => {
-    const { file, height } = await authority.renew(asking, member, { days: 30 })
-    fs.copyFileSync(file, field.actor(member).certificateFile)
-    field.revoked.delete(member)
-    await field.restart(member)
-    return `${member} has had another certificate since height ${height}`
-  })
+  decide(context, `the renewal of ${member}`, asking =>
+    field.certifying.run(member, async () => {
+      const { file, height } = await authority.renew(asking, member, { days: 30 })
+      field.revoked.delete(member)
+      await field.restart(member, () => fs.copyFileSync(file, field.actor(member).certificateFile))
+      return `${member} has had another certificate since height ${height}`
+    }),
+  )
   return { nodes: [member], text: `certificate of ${member} renewed`, end: nothingToEnd }
 }
 
 export const admit: Begin<'admit'> = async (context, { member }) => {
   const { field, network, random } = context
-  decide(context, `the admission of ${member}`, async asking => {
-    const { kind, folder } = field.actor(member)
-    const out = path.join(folder, `new-${random.word()}`)
-    await authority.issue(asking, member, { role: kind === 'bank' ? kind : 'auditor', out, days: 30 })
-    const worth = kind === 'bank' ? { tokenValue: String(network.tokenValue) } : {}
-    const { height } = await authority.admit(asking, path.join(out, 'certificate.pem'), worth)
-    field.revoked.delete(member)
-    await field.restart(member, () => {
-      for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
-    })
-    return `${member} has had another key since height ${height}`
-  })
+  decide(context, `the admission of ${member}`, asking =>
+    field.certifying.run(member, async () => {
+      const { kind, folder } = field.actor(member)
+      const out = path.join(folder, `new-${random.word()}`)
+      await authority.issue(asking, member, { role: kind === 'bank' ? kind : 'auditor', out, days: 30 })
+      const worth = kind === 'bank' ? { tokenValue: String(network.tokenValue) } : {}
+      const { height } = await authority.admit(asking, path.join(out, 'certificate.pem'), worth)
+      field.revoked.delete(member)
+      await field.restart(member, () => {
+        for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
+      })
+      return `${member} has had another key since height ${height}`
+    }),
+  )
   return { nodes: [member], text: `${member} admitted with a new key`, end: nothingToEnd }
 }
