@@ -53,11 +53,13 @@ export function writeHome({ folder, genesisFile, seed, certificate, settings }: 
   writeAtomic(join(folder, 'config.json'), `${toJson({ ...files, services, ...settings }, 2)}\n`)
 }
 
-/** Returns the settings of a new wallet. The default for bank and auditor is the first in genesis. */
+/** Returns the settings of a new wallet. Bank and auditor default to the first in genesis. Throws `usage`. */
 export function settingsFor(genesis: Genesis, chosen: Partial<WalletSettings>): WalletSettings {
   const nameOf = (role: 'bank' | 'auditor'): string => {
     const name = chosen[role] ?? genesis.members.find(candidate => candidate.role === role)?.name
     if (name === undefined) throw new MupibError('bad_genesis', `this network has no ${role}`)
+    const other = genesis.members.find(member => member.name === name)?.role ?? role
+    if (other !== role) throw new MupibError('usage', `${name} is no ${role}, but the network's ${other}`)
     return name
   }
   return { bank: nameOf('bank'), auditor: nameOf('auditor') }
