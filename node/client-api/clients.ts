@@ -80,7 +80,7 @@ export class Clients {
     return {
       onFrame: frame =>
         this.#ports.inbox.run(session.peerId, () =>
-          // A session that has ended no longer counts against its client, which could queue work without limit.
+          // Nobody would read the answer.
           session.isOpen ? this.#handle(client, decodeClientFrame(frame)) : undefined,
         ),
       onClose: () => this.#forget(client),

@@ -136,6 +136,21 @@ describe('client sessions', () => {
     expect(server.server.sessions()).toHaveLength(networkLimits.sessionsPerPeer)
   })
 
+  it('count against their client until their frames are handled, although they were reset', async () => {
+    const waiting: (() => void)[] = []
+    const server = await createServer(() => ({ onFrame: () => new Promise<void>(resolve => waiting.push(resolve)) }))
+    const { session, ups } = open(await createClient(2), server)
+    for (let count = 1; count <= networkLimits.sessionsPerPeer; count += 1) {
+      await until(() => ups.length === count)
+      session.send(numbered(count))
+      await until(() => waiting.length === count)
+      session.restart()
+    }
+    await until(() => server.events.some(({ kind }) => kind === 'session_refused'))
+    for (const handled of waiting) handled()
+    await until(() => server.server.sessions().length === 1)
+  })
+
   it('are not for validators, nor for peers that are not admitted', async () => {
     const server = await createServer(() => ({ onFrame: () => {} }))
     const validator = await createClient(5)

@@ -59,23 +59,37 @@ export async function createSessionServer(options: SessionServerOptions): Promis
   const { queueBytesMax = networkLimits.sessionQueueBytes } = options
   const protocol = host.protocol(options.protocol ?? clientProtocol)
   const open = new Map<FramedStream, Session>()
+  /** Also those that have ended while their frames are still handled, or a client could queue any number of them. */
+  const counted = new Set<Session>()
 
   await host.handle(protocol, options.roles ?? clientRoles, (raw, peerId, role) => {
-    const ofPeer = [...open.values()].filter(session => session.peerId === peerId).length
+    const ofPeer = [...counted].filter(session => session.peerId === peerId).length
     if (ofPeer >= networkLimits.sessionsPerPeer || open.size >= networkLimits.sessionsTotal) {
       host.log({ kind: 'session_refused', peerId, reason: 'too many sessions' })
       raw.abort(new Error('too many sessions'))
       return
     }
     let handlers: SessionHandlers | undefined
+    // one for the stream, and one for each frame that is being handled
+    let uses = 1
+    const release = (): void => {
+      if (--uses === 0) counted.delete(session)
+    }
     const stream = new FramedStream(raw, {
       frameBytesMax,
       queueBytesMax,
       queueFramesMax: networkLimits.sessionQueueFrames,
       inFlightMax,
-      onFrame: frame => handlers!.onFrame(frame),
+      onFrame(frame) {
+        const handled = handlers!.onFrame(frame)
+        if (!(handled instanceof Promise)) return
+        uses += 1
+        handled.then(release, release)
+        return handled
+      },
       onEnd(end, error) {
         open.delete(stream)
+        release()
         host.log({ kind: 'session_closed', peerId, reason: error?.message ?? end })
         if (isPeersFault(end) || end === 'handler') {
           host.penalize(
@@ -101,6 +115,7 @@ export async function createSessionServer(options: SessionServerOptions): Promis
       close: () => stream.close(),
     }
     open.set(stream, session)
+    counted.add(session)
     host.log({ kind: 'session_opened', peerId, role })
     handlers = options.onSession(session)
   })
