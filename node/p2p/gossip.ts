@@ -106,7 +106,7 @@ function limitTime(stream: Stream, peerId: string, shares: TimeShares): void {
     const end = (): void => {
       isTiming = false
       shares.chargeSince(peerId, begun, networkLimits.gossipRestoreMs)
-      if (shares.waitMs(peerId) > networkLimits.gossipBurstMs) stream.abort(new Error('too much gossip'))
+      if (shares.waitMs(peerId) > networkLimits.peerDebtMs) stream.abort(new Error('too much gossip'))
     }
     queueMicrotask(() => process.nextTick(end))
   })

@@ -7,7 +7,11 @@ import type { Host } from './host.ts'
 
 interface Layers {
   readonly maConn: { readonly socket: Socket }
-  readonly muxer: { readonly maConn: MessageStream }
+  readonly muxer: EventTarget & {
+    readonly maConn: MessageStream
+    send(frame: Uint8Array): void
+    handleStreamMessage(): void
+  }
 }
 
 const layersOf = (host: Host, peer: Host): Layers => host.connections(peer.peerId)[0] as unknown as Layers
@@ -32,8 +36,6 @@ function header(type: number, flag: number, stream: number, length: number): Buf
   return bytes
 }
 
-const pings = (count: number): Buffer => Buffer.concat(Array(count).fill(header(2, 1, 0, 7)))
-
 describe('a connection', () => {
   it('is cut if a frame is longer than any window', async () => {
     const { send, isCut } = await connect()
@@ -42,19 +44,39 @@ describe('a connection', () => {
     await until(isCut)
   })
 
-  it('is cut if the peer pings and reads no answers', async () => {
-    const { send, theirs, isCut } = await connect()
+  it.each([
+    ['answers', 5_000, 12],
+    ['data', 40, 1024 * 1024],
+  ])('is cut if %s pile up for a peer that does not read', async (_, frames, bytes) => {
+    const { theirs, isCut } = await connect()
     // stands for the megabytes that the kernel takes first
     vi.spyOn(theirs.maConn.socket, 'write').mockReturnValue(false)
-    send(pings(5_000))
+    expect(() => {
+      for (let frame = 0; frame < frames; frame++) theirs.muxer.send(new Uint8Array(bytes))
+    }).toThrow()
     await until(isCut)
   })
 
-  it('is not read while its frames have taken their share of the time', async () => {
-    const { send, theirs } = await connect()
-    send(pings(500))
-    await until(() => theirs.maConn.socket.isPaused())
-    await until(() => !theirs.maConn.socket.isPaused())
-    expect(theirs.muxer.maConn.status).toBe('open')
+  it('is cut in the middle of a packet that opens thousands of streams', async () => {
+    const { send, theirs, isCut } = await connect()
+    let opened = 0
+    theirs.muxer.addEventListener('stream', () => opened++)
+    const [syn, reset] = [1, 8]
+    send(Buffer.concat(Array.from({ length: 5_000 }, (_, at) => header(1, syn | reset, 101 + 2 * at, 0))))
+    await until(isCut)
+    expect(opened).toBeLessThan(5_000)
+  })
+
+  it('pauses, and loses nothing, when a backlog of small packets comes at once', async () => {
+    const { send, theirs, isCut } = await connect()
+    const { socket } = theirs.maConn
+    const handled = vi.spyOn(theirs.muxer, 'handleStreamMessage')
+    // however slow this machine is, they all come in no time
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
+    for (let packet = 0; packet < 4_000; packet++) send(header(1, 0, 101, 0))
+    await until(() => socket.isPaused() || isCut())
+    clock.mockRestore()
+    await until(() => handled.mock.calls.length === 4_000 || isCut())
+    expect(isCut()).toBe(false)
   })
 })

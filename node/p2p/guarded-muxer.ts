@@ -1,7 +1,7 @@
 // yamux trusts its peer: it collects a frame of any length before it looks at the stream's window, answers every ping
 // although nobody reads the answers, and handles frames as fast as they come. All that happens below our protocols and
 // their limits.
-import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
+import type { MessageStream, SecuredConnection, StreamMuxerFactory } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'
 import { TimeShares } from './time-shares.ts'
 
@@ -21,17 +21,18 @@ const syn = 1
 /** What they cost, in milliseconds. Timing them would include the handlers of our protocols. */
 const prices = { packet: 0.01, frame: 0.01, syn: 0.5 } as const
 
-function guard(connection: MessageStream & Decrypting, muxer: Framing): void {
-  const shares = new TimeShares()
+function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, shares: TimeShares): void {
   let packets = 0
   let unsent = 0
 
   const onData = connection.onData.bind(connection)
   connection.onData = packet => {
-    if (++packets > networkLimits.packetsPerFrame) return connection.abort(new Error('a frame without an end'))
-    shares.charge('', prices.packet)
+    // during a pause, the rest of what was read last waits unparsed
+    if (connection.readStatus === 'readable') packets += 1
+    if (packets > networkLimits.packetsPerFrame) return connection.abort(new Error('a frame without an end'))
+    shares.charge(peerId, prices.packet)
     onData(packet)
-    const rest = connection.readStatus === 'readable' ? shares.rest('') : undefined
+    const rest = connection.readStatus === 'readable' ? shares.rest(peerId) : undefined
     if (!rest) return
     connection.pause()
     // it may have closed meanwhile
@@ -41,29 +42,45 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing): void {
   const handleFrame = muxer.handleFrame.bind(muxer)
   muxer.handleFrame = frame => {
     packets = 0
-    shares.charge('', frame.header.flag & syn ? prices.syn : prices.frame)
+    const isSyn = (frame.header.flag & syn) !== 0
+    // One packet can open thousands of streams, so a pause would come too late. Throwing cuts the connection.
+    if (isSyn && shares.waitMs(peerId) > networkLimits.peerDebtMs) throw new Error('too many streams or pings')
+    shares.charge(peerId, isSyn ? prices.syn : prices.frame)
     handleFrame(frame)
   }
 
   const send = muxer.send.bind(muxer)
   muxer.send = frame => {
     unsent = connection.writableNeedsDrain ? unsent + 1 : 0
-    if (unsent > networkLimits.unsentFrames) connection.abort(new Error('the peer asks without reading'))
+    if (unsent > networkLimits.unsentFrames || connection.writeBufferLength > networkLimits.unsentBytes)
+      connection.abort(new Error('the peer asks without reading'))
     return send(frame)
   }
 }
 
-/** Wraps yamux so that no peer can fill the memory or keep the thread busy through it. */
-export function withGuard(create: () => StreamMuxerFactory): () => StreamMuxerFactory {
-  return () => {
-    const factory = create()
-    return {
-      protocol: factory.protocol,
-      createStreamMuxer(connection) {
-        const muxer = factory.createStreamMuxer(connection)
-        guard(connection as MessageStream & Decrypting, muxer as unknown as Framing)
-        return muxer
-      },
+/** Keeps the peers of a host from filling its memory or keeping its thread busy through yamux. */
+export class MuxerGuard {
+  /** By peer, since a new connection costs it little. */
+  readonly #shares = new TimeShares()
+  readonly #peers = new WeakMap<MessageStream, string>()
+
+  /** Notes whose a connection is; a muxer is not told. */
+  secured({ connection, remotePeer }: SecuredConnection): void {
+    this.#peers.set(connection, remotePeer.toString())
+  }
+
+  wrap(create: () => StreamMuxerFactory): () => StreamMuxerFactory {
+    return () => {
+      const factory = create()
+      return {
+        protocol: factory.protocol,
+        createStreamMuxer: connection => {
+          const muxer = factory.createStreamMuxer(connection)
+          const peerId = this.#peers.get(connection)!
+          guard(connection as MessageStream & Decrypting, muxer as unknown as Framing, peerId, this.#shares)
+          return muxer
+        },
+      }
     }
   }
 }

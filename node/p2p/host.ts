@@ -13,7 +13,7 @@ import { createLibp2p } from 'libp2p'
 import { concatBytes } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
-import { withGuard } from './guarded-muxer.ts'
+import { MuxerGuard } from './guarded-muxer.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
@@ -109,6 +109,7 @@ function createNode(
   privateKey: PrivateKey,
   isRefused: (peerId: PeerId) => boolean,
 ): Promise<Libp2p> {
+  const guard = new MuxerGuard()
   return createLibp2p({
     start: false,
     privateKey,
@@ -124,10 +125,12 @@ function createNode(
     ],
     // another network's prologue fails the handshake, even between keys known to both
     connectionEncrypters: [
-      withJoinedWrites(noise({ prologueBytes: new TextEncoder().encode(`mupib/${options.networkTag}`) })),
+      withJoinedWrites(noise({ prologueBytes: new TextEncoder().encode(`mupib/${options.networkTag}`) }), secured =>
+        guard.secured(secured),
+      ),
     ],
     streamMuxers: [
-      withGuard(
+      guard.wrap(
         yamux({
           keepAliveInterval: networkLimits.pingIntervalMs,
           maxInboundStreams: networkLimits.streamsPerConnection,

@@ -1,7 +1,7 @@
 // Noise sends each packet as two buffers, length and ciphertext, and libp2p's TCP writes each separately. Without
 // Nagle's algorithm that takes two system calls here and wakes the peer twice for every message. Joining the buffers
 // first makes it one.
-import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface'
+import type { ConnectionEncrypter, MessageStream, SecuredConnection } from '@libp2p/interface'
 
 function joinWrites<S extends MessageStream>(stream: S): S {
   const send = stream.send.bind(stream)
@@ -28,16 +28,21 @@ function throwCheaply<S extends { readonly connection: object }>(secured: S): S 
   return secured
 }
 
-/** Wraps an encrypter so that its connections write each packet at once. */
+/** Wraps an encrypter so that its connections write each packet at once. `onSecured` sees each of them. */
 export function withJoinedWrites<C>(
   create: (components: C) => ConnectionEncrypter,
+  onSecured: (secured: SecuredConnection) => void,
 ): (components: C) => ConnectionEncrypter {
+  const finish = (secured: SecuredConnection): SecuredConnection => {
+    onSecured(secured)
+    return throwCheaply(secured)
+  }
   return components => {
     const encrypter = create(components)
     return {
       protocol: encrypter.protocol,
-      secureInbound: (stream, options) => encrypter.secureInbound(joinWrites(stream), options).then(throwCheaply),
-      secureOutbound: (stream, options) => encrypter.secureOutbound(joinWrites(stream), options).then(throwCheaply),
+      secureInbound: (stream, options) => encrypter.secureInbound(joinWrites(stream), options).then(finish),
+      secureOutbound: (stream, options) => encrypter.secureOutbound(joinWrites(stream), options).then(finish),
     }
   }
 }

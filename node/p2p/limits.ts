@@ -37,9 +37,13 @@ export const networkLimits = {
   packetsPerFrame: 64,
   /** Frames that the muxer may queue while the peer reads nothing. Streams wait then, so these are its own replies. */
   unsentFrames: 4_096,
+  /** And bytes: a peer can widen the windows of streams without reading. */
+  unsentBytes: 32 * MiB,
   /** The part of the time that a peer may take with one protocol, and how long it may take without a pause. */
   peerTimeShare: 1 / 4,
   peerBurstMs: 50,
+  /** How long a peer would have to wait before it is cut off, where it cannot be made to wait. */
+  peerDebtMs: 500,
 
   /** Dials that one redialer makes at once, and how long a slow one may keep others waiting. */
   redialParallel: 8,
@@ -101,8 +105,6 @@ export const networkLimits = {
   /** Bytes and messages being validated; above that, messages are ignored. */
   gossipValidatingBytes: 32 * MiB,
   gossipValidatingMessages: 4_096,
-  /** How far a peer may be beyond its share of the time before its gossip stream is cut. */
-  gossipBurstMs: 500,
   /** Time between two attempts to restore a lost gossip stream. */
   gossipRestoreMs: 3_000,
 

@@ -182,6 +182,15 @@ describe('links', () => {
     expect(times.at(-1)! - times[0]!).toBeGreaterThan(550)
   })
 
+  it('make a peer wait after one large frame that took long', async () => {
+    const times: number[] = []
+    const onFrame = (): void => workFor(times.push(performance.now()) === 1 ? 250 : 0)
+    const [a, b] = await pair({ links: { onFrame } })
+    for (const bytes of [100_000, 1]) a.links.send(b.host.peerId, new Uint8Array(bytes))
+    await until(() => times.length === 2)
+    expect(times[1]! - times[0]!).toBeGreaterThan(750)
+  })
+
   it('are cut when the peer reads too slowly, with bounded memory, and come back', async () => {
     let busyMs = 50
     const [a, b] = await pair({ links: { onFrame: () => workFor(busyMs) } })

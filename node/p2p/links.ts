@@ -39,6 +39,9 @@ export interface Links {
   stop(): Promise<void>
 }
 
+/** What a frame can cost, with room for a slow machine: a signature takes 66 bytes, and 0.1 ms to check. */
+const msPerByteMost = 1 / 200
+
 export async function createLinks(options: LinksOptions): Promise<Links> {
   const { host, frameBytesMax = limits.frameBytes } = options
   const { queueBytesMax = networkLimits.linkQueueBytes, queueFramesMax = networkLimits.linkQueueFrames } = options
@@ -55,7 +58,7 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
       onFrame(frame) {
         const begun = performance.now()
         options.onFrame(peerId, frame)
-        shares.chargeSince(peerId, begun, networkLimits.peerBurstMs)
+        shares.chargeSince(peerId, begun, networkLimits.peerBurstMs + frame.length * msPerByteMost)
         return shares.rest(peerId)
       },
       onEnd(end, error) {

@@ -1,6 +1,7 @@
 // Keeps each peer to a share of this thread's time. A peer can send any number of valid messages that cost more here
 // than there, so counting its mistakes is not enough.
 import { setTimeout as pause } from 'node:timers/promises'
+import { LRUCache } from 'lru-cache'
 import { networkLimits } from './limits.ts'
 
 const { peerTimeShare, peerBurstMs } = networkLimits
@@ -8,7 +9,7 @@ const { peerTimeShare, peerBurstMs } = networkLimits
 /** The generic cell rate algorithm (ITU-T I.371), in milliseconds of work. */
 export class TimeShares {
   /** When each peer's work so far would be done at its share, by the monotonic clock. */
-  readonly #dueAt = new Map<string, number>()
+  readonly #dueAt = new LRUCache<string, number>({ max: networkLimits.penaltyPeers })
 
   /** Counts work that was done for a peer. It began at `begun`, if it was timed. */
   charge(peerId: string, workMs: number, begun = performance.now()): void {
