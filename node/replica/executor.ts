@@ -322,6 +322,11 @@ export class Executor {
     }
   }
 
+  /** Forgets that blocks were executed. Those that the core has asked for go on waiting for their records. */
+  undo(digests: readonly Digest[]): void {
+    for (const digest of digests) this.#executed.delete(digest)
+  }
+
   /**
    * Executes the next final block as received from another node, with its records. Throws `bad_proof` if it does not
    * follow the previous block, `outcome_differs` if this node's outcome is not the certified one.

@@ -60,6 +60,26 @@ async function catchUp(
 }
 
 describe('catching up', () => {
+  it('keeps no block of a run that fails half-way, since none of its records were stored', async () => {
+    const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+    const first = await ahead.extend([ahead.publication(1)])
+    await ahead.extend([ahead.publication(1)])
+    await ahead.finalize()
+    const liar: Peer = async request => {
+      const response = await ahead.answer(request)
+      if (response.type === 'range') response.blocks[1]!.records[0]!.reverse().fill(0, 0, 8).reverse()
+      return response
+    }
+    let meanwhile: unknown = 'not asked'
+    const honest: Peer = request => {
+      meanwhile = behind.executor.execute(first)
+      return source.answer(request)
+    }
+    const source = await ahead.restart()
+    expect(await catchUp(behind, source, [liar, honest])).toEqual([0])
+    expect(meanwhile).toBeUndefined()
+  })
+
   it('refuses a run that leaves out the block after the tip, even if that block was executed before', async () => {
     const ahead = await TestLedger.open(genesis)
     const behind = await TestLedger.open(genesis)

@@ -156,7 +156,17 @@ export class BlockSync {
     return { blocks, outcome, finality }
   }
 
-  async #apply({ blocks, outcome, finality }: Run): Promise<Input[]> {
+  /** A block that stayed executed after its run failed would become final later without its records being stored. */
+  #apply(run: Run): Promise<Input[]> {
+    const { executor } = this.#ports
+    const unknown = run.blocks.map(({ block }) => block.digest).filter(digest => !executor.branch(digest))
+    return this.#store(run).catch(error => {
+      executor.undo(unknown)
+      throw error
+    })
+  }
+
+  async #store({ blocks, outcome, finality }: Run): Promise<Input[]> {
     const { executor } = this.#ports
     const tip = executor.tip.block
     // The tip may have advanced since the request was sent.
