@@ -103,6 +103,14 @@ describe('the checks that a block costs', () => {
       expect(after.every(({ open }) => open === 0)).toBe(true)
     })
 
+  it('are none for tokens that a forged return names, once its signature was checked', () => {
+    const { world, tokens } = start()
+    const forged = world.return('alice', tokens, { signature: new Uint8Array(64) })
+    const records = [forged, world.block('alice', [spend('alice', tokens)])]
+    expect(isWithin(world, records, 1)).toBe(true)
+    expect(expected(world, records).map(({ checks }) => checks)).toEqual([1, 0])
+  })
+
   it('are foretold for spent tokens that expire while the ledger stands still', () => {
     const { world, tokens } = start()
     world.run(world.block('alice', [spend('alice', tokens.slice(0, 3))]))

@@ -125,13 +125,15 @@ export class Case {
   /** Requests the checks that `decide` may need, and marks the tokens as spent; decides nothing. */
   askForChecks(): void {
     const { payments, isReturn, decision } = this.presented
+    // it will be refused, and must not make its tokens look spent to whoever presents them next
+    if (isReturn && !this.isHolderSigned(0)) return
     for (const [transaction, judged] of this.judgement.payments.entries()) {
       const { start, count } = judged
       const place = { decision, transaction }
-      let needsHolder = isReturn
+      let needsHolder = false
       for (let at = start, token = payments.first(transaction); at < start + count; at++, token = payments.after(token))
         if (!this.#spendsUnchecked(token, at, place)) needsHolder = true
-      if (needsHolder || this.#wasPartial(judged, transaction)) this.isHolderSigned(transaction)
+      if (!isReturn && (needsHolder || this.#wasPartial(judged, transaction))) this.isHolderSigned(transaction)
     }
   }
 

@@ -1,11 +1,12 @@
 // Which records a leader chooses for a proposal.
 import fc from 'fast-check'
-import { beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it, vi } from 'vitest'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { type ChannelClose, type SignedRecord, signRecord, unnumbered } from '../../proto/records.ts'
 import { keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
+import { Rehearsal } from '../ledger/rehearsal.ts'
 import { TestLedger } from '../testing/ledger.ts'
 
 let genesis: Genesis
@@ -118,6 +119,16 @@ it("a leader's proposal is valid, however a client numbers and links its records
     await ledger.extend(proposal(ledger).map(digest => made.get(digest)!))
   })
   await fc.assert(property, { numRuns: 30, examples: [[decoy]] })
+})
+
+it('a record that needs new checks in every proposal gets in once its client has earned them', async () => {
+  const ledger = await TestLedger.open(genesis)
+  const all = await submit(ledger, ledger.publication(1))
+  const cost = vi.spyOn(Rehearsal.prototype, 'costOf').mockReturnValue({ checks: 100, open: Array(100).fill(() => {}) })
+  const after = (ms: number) => ledger.proposer.build(ledger.executor.tip.block.digest, genesis.time + ms)
+  const proposals = [0, 399, 400, 401, 800].map(after)
+  cost.mockRestore()
+  expect(proposals).toEqual([[], [], all, [], all])
 })
 
 it('a leader proposes half as much after each view of its own that timed out, never nothing, and as much as before once they do not', async () => {

@@ -17,6 +17,8 @@ export interface ProposerOptions {
 
 // Signature checks that a proposal may leave to the voters; they take about as long as a write to disk.
 const openChecksMost = 64
+// How fast a client earns more of them once a record of its was withheld: a fortieth of a validator's time.
+const openChecksPerMs = 0.25
 const smallestShare = 1 / 64
 
 export class Proposer {
@@ -27,6 +29,11 @@ export class Proposer {
   #invalid = 0
   /** All of them so far. It says whose turn it is, so that no client is always first after one. */
   #turn = 0
+  /**
+   * Since when a client has been earning open checks. Whoever knows its tokens can put them into one record after the
+   * other, so that its own needs new checks each time and would never be proposed.
+   */
+  readonly #earnsSince = new Map<Digest, number>()
 
   constructor(options: ProposerOptions) {
     this.#options = options
@@ -64,7 +71,7 @@ export class Proposer {
       // Dispute windows run on meanwhile, and claims are small.
       isHeldUp ? ({ signed }) => signed.record.kind === 'channelClose' : undefined,
     )
-    return this.#withinChecks(this.#invalid === 0 ? chosen : this.#inTurn(chosen), branch.rehearsal(now))
+    return this.#withinChecks(this.#invalid === 0 ? chosen : this.#inTurn(chosen), branch.rehearsal(now), now)
   }
 
   /** Returns the records of one client, or a single one of them once every client has had its turn. */
@@ -81,7 +88,7 @@ export class Proposer {
    * Stays within the checks that a block may cost (E2) and the few that voters should have to make. Records were
    * examined on arrival, but what was decided or proposed since may have spent their tokens.
    */
-  #withinChecks(chosen: readonly Digest[], rehearsal: Rehearsal): Digest[] {
+  #withinChecks(chosen: readonly Digest[], rehearsal: Rehearsal, now: number): Digest[] {
     const { executor, mempool, withhold } = this.#options
     const kept: Digest[] = []
     const cutSequences = new Set<string>()
@@ -93,16 +100,26 @@ export class Proposer {
       const cost = rehearsal.costOf(signed)
       mempool.expect(digest, cost.checks)
       if (checks + cost.checks > executor.most.checks) break
-      if (open + cost.open.length > openChecksMost) {
+      const isFree = open + cost.open.length <= openChecksMost
+      if (!isFree && !this.#pay(signed.record.signer, cost.open.length, now)) {
         cutSequences.add(sequence)
         withhold(digest)
         continue
       }
       checks += cost.checks
-      open += cost.open.length
+      if (isFree) open += cost.open.length
       kept.push(digest)
     }
     return kept
+  }
+
+  /** Spends what a client has earned on open checks. Returns false if that is not enough. */
+  #pay(client: Digest, checks: number, now: number): boolean {
+    const earliest = now - this.#options.executor.most.checks / openChecksPerMs
+    const since = Math.min(now, Math.max(earliest, this.#earnsSince.get(client) ?? now))
+    const paidUntil = since + checks / openChecksPerMs
+    this.#earnsSince.set(client, paidUntil <= now ? paidUntil : since)
+    return paidUntil <= now
   }
 
   /**
