@@ -119,7 +119,7 @@ export async function auditorOperations(auditor: Auditor): Promise<AuditorOperat
     blocks: async user => selected(user).flatMap(([name, state]) => reports.blocksJson(auditor, name, state)),
     queue: async user => selected(user).map(([name, state]) => reports.queueJson(auditor, name, state)),
     trust: async () => {
-      const users = new Set([...book.users(), ...queues.states().keys()])
+      const users = new Set([...(await book.users()), ...queues.states().keys()])
       return [...users].map(user => reports.trustJson(auditor, user))
     },
     trustOf: user => reports.trustHistoryJson(auditor, people.keyOf(user)),

@@ -13,6 +13,9 @@ import { People } from './people.ts'
 import { applyBlock, initialTrust } from './trust.ts'
 import type { KeptTrust } from './trust-store.ts'
 
+/** Any auditor can put blocks for invented keys on the ledger, millions a day. */
+const usersInMemory = 100_000
+
 const sameTerms = (a: TrustTerms, b: TrustTerms): boolean =>
   a.w0 === b.w0 && a.model === b.model && a.rounding === b.rounding
 
@@ -30,7 +33,8 @@ export class TrustBook {
   readonly #context: Context
   readonly #client: LedgerClient
   readonly people: People
-  readonly #trustStates: Map<string, KeptTrust>
+  /** What was read or computed lately; some of it may not be on disk yet. */
+  readonly #trustStates = new Map<string, KeptTrust>()
   /** Certified answers that arrived before earlier ones, by user and number. */
   readonly #ahead = new Map<string, Map<number, VerifiedAnswer>>()
   readonly #closing = new AbortController()
@@ -41,19 +45,14 @@ export class TrustBook {
    */
   #onChange: (user: string, isLost: boolean) => void = () => {}
 
-  private constructor(context: Context, client: LedgerClient, people: People, trustStates: Map<string, KeptTrust>) {
+  private constructor(context: Context, client: LedgerClient, people: People) {
     this.#context = context
     this.#client = client
     this.people = people
-    this.#trustStates = trustStates
   }
 
-  /** Reads the stored trust. Computes it anew for users without an own block if the auditor's terms have changed. */
   static async open(context: Context, client: LedgerClient): Promise<TrustBook> {
-    const book = new TrustBook(context, client, await People.open(context.trust), await context.trust.trustStates())
-    for (const [user, { terms }] of book.#trustStates)
-      if (!sameTerms(terms, book.#termsOf(user))) book.#trustStates.set(user, await book.#foldAgain(user))
-    return book
+    return new TrustBook(context, client, await People.open(context.trust))
   }
 
   /** Returns the auditor's terms for a user, as they were at the user's first payment. */
@@ -61,10 +60,13 @@ export class TrustBook {
     return this.#context.store.user(user)?.terms ?? this.#context.home.own.terms
   }
 
-  async #foldAgain(user: string): Promise<KeptTrust> {
+  /** Computes trust anew from the first so many blocks. */
+  #foldAgain(user: string, blocks: number): KeptTrust {
     let trustState = this.#newTrustState(user)
-    for (const answer of await this.#context.trust.steps(user))
-      trustState = this.#next(trustState, decodeRecordVerdict(answer.recordLeaf).user!)
+    for (let sequence = 1; sequence <= blocks; sequence++) {
+      const { recordLeaf } = this.#context.trust.step(user, sequence)
+      trustState = this.#next(trustState, decodeRecordVerdict(recordLeaf).user!)
+    }
     return trustState
   }
 
@@ -81,7 +83,23 @@ export class TrustBook {
 
   /** Returns the trust that follows from the blocks of this key alone. */
   #folded(user: string): KeptTrust {
-    return this.#trustStates.get(user) ?? this.#newTrustState(user)
+    const known = this.#trustStates.get(user)
+    if (known) return known
+    const kept = this.#context.trust.trustState(user)
+    if (!kept) return this.#newTrustState(user)
+    // the auditor's terms may have changed for users without an own block
+    const trustState = sameTerms(kept.terms, this.#termsOf(user)) ? kept : this.#foldAgain(user, kept.sequence)
+    this.#trustStates.set(user, trustState)
+    return trustState
+  }
+
+  /** Empties the memory of what is on disk, once there is much of it. */
+  async #forget(): Promise<void> {
+    if (this.#trustStates.size <= usersInMemory) return
+    const known = [...this.#trustStates]
+    await this.#context.written()
+    for (const [user, trustState] of known)
+      if (this.#trustStates.get(user) === trustState) this.#trustStates.delete(user)
   }
 
   /**
@@ -98,9 +116,10 @@ export class TrustBook {
     return { ...own, gamma, blockSize: Math.min(blockSize, ...replaced.map(before => before.blockSize)) }
   }
 
-  /** Returns all users with a decided block. */
-  users(): string[] {
-    return [...this.#trustStates.keys()]
+  /** Returns users with a decided block: all of them, unless there are more than memory holds. */
+  async users(): Promise<string[]> {
+    await this.#context.written()
+    return this.#context.trust.users(usersInMemory)
   }
 
   /**
@@ -154,6 +173,7 @@ export class TrustBook {
     for await (const batch of this.#client.follow(from, ['tokenBlock'], signal)) {
       await this.#context.write([this.#takeBatch(batch)])
       onReached(batch.height)
+      await this.#forget()
     }
   }
 

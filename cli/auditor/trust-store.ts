@@ -47,16 +47,23 @@ export class TrustStore {
     this.#database = database
   }
 
-  /** Returns the trust of all users with a decided block. */
-  async trustStates(): Promise<Map<string, KeptTrust>> {
-    const trustStates = new Map<string, KeptTrust>()
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.trust))) {
-      const reader = new Reader(row)
-      const [sequence, gamma, blockSize] = [reader.u64(), reader.u64(), reader.u32()]
-      trustStates.set(toHex(key.subarray(1)), { sequence, gamma, blockSize, terms: readTerms(reader) })
-      reader.end()
-    }
-    return trustStates
+  /** Returns the trust of a user with a decided block. */
+  trustState(user: string): KeptTrust | undefined {
+    const row = this.#database.get(actorKey(actorPrefixes.trust, user))
+    if (!row) return undefined
+    const reader = new Reader(row)
+    const [sequence, gamma, blockSize] = [reader.u64(), reader.u64(), reader.u32()]
+    const terms = readTerms(reader)
+    reader.end()
+    return { sequence, gamma, blockSize, terms }
+  }
+
+  /** Returns at most so many users with a decided block. */
+  async users(limit: number): Promise<string[]> {
+    const users: string[] = []
+    for await (const [key] of this.#database.iterate({ ...actorRange(actorPrefixes.trust), limit }))
+      users.push(toHex(key.subarray(1)))
+    return users
   }
 
   putTrustState(user: string, { sequence, gamma, blockSize, terms }: KeptTrust): WriteOp {
@@ -70,6 +77,11 @@ export class TrustStore {
     for await (const [, row] of this.#database.iterate(actorRange(actorPrefixes.trustStep, user)))
       steps.push(decodeRecordAnswer(row))
     return steps
+  }
+
+  /** Returns one of those; it must be stored. */
+  step(user: string, sequence: number): RecordAnswer {
+    return decodeRecordAnswer(this.#database.get(actorKey(actorPrefixes.trustStep, user, sequence))!)
   }
 
   putStep(user: string, sequence: number, answer: RecordAnswer): WriteOp {

@@ -1,0 +1,34 @@
+import { expect, it, vi } from 'vitest'
+import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
+import { toHex } from '../../proto/bytes.ts'
+import { AuditorWorld } from '../testing/auditor.ts'
+import { TrustBook } from './trust-book.ts'
+
+it('keeps only so many users in memory, however many keys another auditor invents', async () => {
+  const world = await AuditorWorld.start()
+  const auditor = await world.auditor({})
+  const { trust } = auditor.context
+  const keyOf = (number: number): Uint8Array => Buffer.from(number.toString(16).padStart(64, '0'), 'hex')
+  const answers = Array.from({ length: 100_001 }, (_, number) => {
+    const user = { key: keyOf(number), sequence: 1, gammaBefore: 0, gammaAfter: 1 }
+    return { verdict: { user } } as VerifiedAnswer
+  })
+  const client = {
+    height: async () => 1_000,
+    async *follow() {
+      yield* [
+        { height: 999, answers },
+        { height: 1_000, answers: [] },
+      ]
+    },
+  }
+  // the proofs of their blocks are of no interest here
+  trust.putStep = () => trust.putHeight(0)
+  const book = await TrustBook.open(auditor.context, client as unknown as LedgerClient)
+  await book.catchUp()
+  const read = vi.spyOn(trust, 'trustState')
+  expect(book.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 1, gamma: 1 })
+  expect(read).toHaveBeenCalledOnce()
+  await auditor.close()
+  await world.close()
+})
