@@ -1,7 +1,8 @@
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, vi } from 'vitest'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, type Identity } from '../shared/identity.ts'
 import { serviceNamed } from '../shared/services.ts'
+import { Budget } from '../shared/shares.ts'
 import { identify } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 
@@ -31,6 +32,12 @@ it('an auditor tells a user what it knows of the own tokens, and nobody what it 
   await pay(1n)
   expect(await ask(alice)).toEqual(['consumed', 'consumed', 'queued', 'unknown'])
   expect(await ask(await identify(world.net, 'user', 'bob'))).toEqual(['unknown', 'unknown', 'unknown', 'unknown'])
+  // each publication is looked up, and the caller pays for that
+  const many = Array.from({ length: 2_048 }, (_, publication) => `bank-${publication + 1}-0`)
+  const spent = vi.spyOn(Budget.prototype, 'spend')
+  await ask(alice, many)
+  expect(spent.mock.calls.map(([, units]) => units)).toContain(4_096)
+  spent.mockRestore()
   await expect(ask(alice, ['nobank-1-1'])).rejects.toMatchObject({ code: 'not_found' })
   await expect(ask(await identify(world.net, 'vendor', 'kiosk'))).rejects.toMatchObject({ code: 'wrong_role' })
 })
