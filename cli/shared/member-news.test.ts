@@ -8,6 +8,7 @@ import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { admit, identify, openAccount, revoke } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
+import { Auditors } from '../vendor/auditors.ts'
 import { backUp, restoreWallet } from '../wallet/operations.ts'
 import { readAuthorization } from './authorization.ts'
 
@@ -45,6 +46,20 @@ describe('news of members', () => {
     Object.defineProperty(auditor, 'members', { get: repeat })
     await new Promise(resolve => setTimeout(resolve, 1_000))
     expect(asked).toBeLessThan(10)
+  })
+
+  it('has a till read its history for a fifth of the time at most, however many losses an auditor claims', async () => {
+    const auditor = await world.scriptedAuditor()
+    await world.till('kiosk')
+    const begun: number[] = []
+    const spy = vi.spyOn(Auditors.prototype, 'bringBack').mockImplementation(async () => {
+      if (begun.push(performance.now()) === 1) await new Promise(resolve => setTimeout(resolve, 300))
+      else spy.mockRestore()
+    })
+    let recoveredAt = 0
+    Object.defineProperty(auditor, 'members', { get: () => ({ recoveredAt: ++recoveredAt }) })
+    await vi.waitFor(() => expect(begun.length).toBeGreaterThan(1), 20_000)
+    expect(begun[1]! - begun[0]!).toBeGreaterThan(1_450)
   })
 
   it('ends sales on which an auditor can rule no more', async () => {

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { fromHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { decodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { identityOf, type MemberRole, type PartyHome } from './actor-home.ts'
 import { toMupibError } from './errors.ts'
@@ -50,6 +51,9 @@ interface NewsOptions {
   readonly losses?: Losses
   readonly log?: PartyLog
 }
+
+/** The rest after a loss was dealt with: a multiple of the time that it took, and at most so many milliseconds. */
+const lossRest = { factor: 4, msMost: 30_000 } as const
 
 export class MemberNews {
   readonly #options: NewsOptions
@@ -108,8 +112,20 @@ export class MemberNews {
       checkPage({ records, answer: decodeRecordAnswer(fromHex(page.answer)) }, kind, known[kind], home.genesis)
       await book.take(records.map(bytes => ({ bytes, answer: undefined })))
     }
-    if (loss !== '' && told.recoveredAt !== undefined) await losses!.heard(name, Number(told.recoveredAt))
+    if (loss !== '' && told.recoveredAt !== undefined) await this.#hearLoss(name, told.recoveredAt)
     return authorityKinds.some(kind => book.head(kind).number > known[kind].number)
+  }
+
+  /** A loss has the whole history read. A source can claim one with every reply, so it rests afterwards. */
+  async #hearLoss(name: string, recoveredAt: unknown): Promise<void> {
+    const losses = this.#options.losses!
+    if (!Number.isSafeInteger(recoveredAt) || Number(recoveredAt) <= losses.of(name))
+      throw new MupibError('malformed', `${name} tells of a loss that is no news`)
+    const begun = performance.now()
+    await losses.heard(name, Number(recoveredAt)).finally(() => {
+      const restMs = Math.min(lossRest.factor * (performance.now() - begun), lossRest.msMost)
+      return pause(restMs, undefined, { signal: this.#closing.signal }).catch(() => {})
+    })
   }
 
   #failed({ name }: Source, error: unknown): void {
