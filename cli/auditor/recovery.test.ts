@@ -4,9 +4,11 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { Bank } from '../bank/bank.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { openAccount } from '../testing/bank.ts'
@@ -99,6 +101,15 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   const end = { kind: 'membership', action: 'end', ...heading, name, role, certificate, tokenValue } as const
   ledger.take(signRecord(end, keyOf('authority')).bytes)
   await vi.waitFor(() => expect(world.bank.home.members.named(role, name).hasEnded).toBe(true))
+  // nor is a refusal of the vendor itself the last word
+  const refusal = new MupibError('no_account', 'not opened again yet')
+  let refusals = 4
+  const { transfer } = Bank.prototype
+  const spy = vi.spyOn(Bank.prototype, 'transfer').mockImplementation(function (this: Bank, transfers, by) {
+    if (by.role !== 'vendor') return transfer.call(this, transfers, by)
+    if (--refusals === 0) spy.mockRestore()
+    return Promise.reject(refusal)
+  })
   await world.restartBank(store => {
     wipe(store)
     fs.renameSync(`${store}.old`, store)

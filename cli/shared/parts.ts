@@ -5,7 +5,7 @@ import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 export const passingCodes: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'rate_limited']
 
 /** Returns whether a service answered and refused. */
-export const isRefusal = (error: unknown): boolean => error instanceof MupibError && !passingCodes.includes(error.code)
+const isRefusal = (error: unknown): boolean => error instanceof MupibError && !passingCodes.includes(error.code)
 
 /** Yields at most so many items at a time. */
 export function* partsOf<T>(items: readonly T[], most: number): Generator<T[]> {
