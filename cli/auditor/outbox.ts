@@ -32,8 +32,8 @@ const clocksDifferMs = 60_000
 /** How many recently confirmed orders of each kind are kept, to be repeated. */
 const repeatedMax = 256
 
-/** Pauses before a bank's history is sent a second time, and at most, in milliseconds. */
-const repeatRestMs = { first: 1_000, most: 3_600_000 } as const
+/** After a bank's history was read, it waits so many times as long before it can have that done again. */
+const restFactor = 20
 
 interface TransferReply {
   readonly startedAt: number
@@ -53,8 +53,8 @@ export class Outbox implements Sender {
   readonly #redemptions: Workers<OpenRedemption>
   /** When each bank last said that it started. */
   readonly #startedAt = new Map<string, number>()
-  /** How long each bank waits before its history is sent once more, in milliseconds. */
-  readonly #restMs = new Map<string, number>()
+  /** When each bank's history may be read again, by the monotonic clock. */
+  readonly #restsUntil = new Map<string, number>()
   /** The last numbers given out. */
   readonly #last: Record<'transfer' | 'redemption', number>
 
@@ -259,13 +259,13 @@ export class Outbox implements Sender {
 
   /**
    * Sends everything again that a bank had to do since a time, unless it is still open. A bank may claim a loss with
-   * every reply, so it waits twice as long for each further one.
+   * every reply, so it has to wait between two.
    */
   async #repeatSince(bank: string, time: number): Promise<void> {
     const { money, log } = this.#context
-    const restMs = this.#restMs.get(bank) ?? 0
-    this.#restMs.set(bank, Math.min(2 * restMs || repeatRestMs.first, repeatRestMs.most))
+    const restMs = (this.#restsUntil.get(bank) ?? 0) - performance.now()
     if (restMs > 0) await pause(restMs, undefined, { signal: this.#closing.signal })
+    const begun = performance.now()
     const nameOf = ({ user, number }: OpenRedemption): string => `${user}/${number}`
     const open = new Set([
       ...[...this.#transfers.of(bank).open.values()].map(({ payload }) => payload),
@@ -287,6 +287,7 @@ export class Outbox implements Sender {
       ...redemptions.map(([number, redemption]) => money.putOpenRedemption(number, redemption)),
     ]
     await this.#context.write([{ operations }])
+    this.#restsUntil.set(bank, begun + restFactor * (performance.now() - begun))
     log({ kind: 'bank_behind', bank, transfers: transfers.length, redemptions: redemptions.length })
     for (const [number, redemption] of redemptions) this.#redemptions.add(number, redemption)
     for (const [number, settlement] of transfers) this.#transfers.add(number, settlement)
