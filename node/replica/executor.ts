@@ -98,6 +98,8 @@ export class Executor {
   /** Limits of a block. */
   readonly most: BlockLimits
   readonly #executed = new Map<Digest, ExecutedBlock>()
+  /** Blocks of the fetched run that is being executed, unless the core knows their outcome. */
+  readonly #followed = new Set<Digest>()
   readonly #waiting = new Map<Digest, WaitingBlock>()
   #tip: StoredBlock
   #final: Branch
@@ -162,6 +164,8 @@ export class Executor {
   execute(block: Block): Input | undefined {
     const { digest } = block
     const known = this.#executed.get(digest)
+    // The core may commit it from now on. It learns of a followed block only once all its records have arrived.
+    this.#followed.delete(digest)
     if (known) return { type: 'executed', digest, outcome: known.outcome }
     const records: SignedRecord[] = []
     const missing = new Set<Digest>()
@@ -322,9 +326,13 @@ export class Executor {
     }
   }
 
-  /** Forgets that blocks were executed. Those that the core has asked for go on waiting for their records. */
-  undo(digests: readonly Digest[]): void {
-    for (const digest of digests) this.#executed.delete(digest)
+  /**
+   * Forgets the blocks that only `follow` has executed. Their records are not on disk, so the core must not find them
+   * executed once their run has failed.
+   */
+  forgetFollowed(): void {
+    for (const digest of this.#followed) this.#executed.delete(digest)
+    this.#followed.clear()
   }
 
   /**
@@ -340,6 +348,7 @@ export class Executor {
           `final block ${block.header.height} cannot be executed here: ${answer.reason}`,
         )
       if (!answer) throw new MupibError('bad_proof', `block ${block.header.height} does not follow the final chain`)
+      this.#followed.add(block.digest)
     }
     const { outcome } = this.#executed.get(block.digest)!
     if (outcome !== certified)

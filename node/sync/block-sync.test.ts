@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it, vi } from 'vitest'
 import type { Genesis } from '../../proto/genesis.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
@@ -60,9 +60,21 @@ async function catchUp(
 }
 
 describe('catching up', () => {
-  it('keeps no block of a run that fails half-way, since none of its records were stored', async () => {
+  it.each([
+    ['forgets the blocks of a run that fails half-way, since their records were not stored', false],
+    ['keeps one of them whose records came meanwhile, since the core was told its outcome', true],
+  ])('%s', async (_, comes) => {
     const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
-    const first = await ahead.extend([ahead.publication(1)])
+    const record = ahead.publication(1)
+    const first = await ahead.extend([record])
+    const { executor } = behind
+    executor.execute(first)
+    const follow = executor.follow.bind(executor)
+    vi.spyOn(executor, 'follow').mockImplementationOnce((...given) => {
+      const followed = follow(...given)
+      if (comes) void behind.hold([record]).then(() => executor.recordArrived(record))
+      return followed
+    })
     await ahead.extend([ahead.publication(1)])
     await ahead.finalize()
     const liar: Peer = async request => {
@@ -70,14 +82,14 @@ describe('catching up', () => {
       if (response.type === 'range') response.blocks[1]!.records[0]!.reverse().fill(0, 0, 8).reverse()
       return response
     }
-    let meanwhile: unknown = 'not asked'
+    let isKept: boolean | undefined
     const honest: Peer = request => {
-      meanwhile = behind.executor.execute(first)
+      isKept = executor.branch(first.digest) !== undefined
       return source.answer(request)
     }
     const source = await ahead.restart()
     expect(await catchUp(behind, source, [liar, honest])).toEqual([0])
-    expect(meanwhile).toBeUndefined()
+    expect(isKept).toBe(comes)
   })
 
   it('refuses a run that leaves out the block after the tip, even if that block was executed before', async () => {

@@ -111,7 +111,7 @@ export class BlockSync {
     return new Promise((resolve, reject) => {
       this.#ports.exclusive(async () => {
         try {
-          const inputs = await this.#apply(verified)
+          const inputs = await this.#apply(verified).finally(() => this.#ports.executor.forgetFollowed())
           resolve(inputs.length > 0)
           return inputs
         } catch (error) {
@@ -156,17 +156,7 @@ export class BlockSync {
     return { blocks, outcome, finality }
   }
 
-  /** A block that stayed executed after its run failed would become final later without its records being stored. */
-  #apply(run: Run): Promise<Input[]> {
-    const { executor } = this.#ports
-    const unknown = run.blocks.map(({ block }) => block.digest).filter(digest => !executor.branch(digest))
-    return this.#store(run).catch(error => {
-      executor.undo(unknown)
-      throw error
-    })
-  }
-
-  async #store({ blocks, outcome, finality }: Run): Promise<Input[]> {
+  async #apply({ blocks, outcome, finality }: Run): Promise<Input[]> {
     const { executor } = this.#ports
     const tip = executor.tip.block
     // The tip may have advanced since the request was sent.
