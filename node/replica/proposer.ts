@@ -9,6 +9,8 @@ import type { Executor } from './executor.ts'
 export interface ProposerOptions {
   readonly executor: Executor
   readonly mempool: Mempool
+  /** How many leaders take turns. */
+  readonly validators: number
   /** Records of one client in one block. */
   readonly perClient: number
   /** Called for a record whose inner signatures should be checked before it is proposed. */
@@ -17,8 +19,8 @@ export interface ProposerOptions {
 
 // Signature checks that a proposal may leave to the voters; they take about as long as a write to disk.
 const openChecksMost = 64
-// How fast a client earns more of them once a record of its was withheld: a fortieth of a validator's time.
-const openChecksPerMs = 0.25
+// How fast a client earns more of them, at all leaders together, once a record of its was withheld: a tenth of the time.
+const openChecksPerMs = 1
 const smallestShare = 1 / 64
 
 export class Proposer {
@@ -115,9 +117,11 @@ export class Proposer {
 
   /** Spends what a client has earned on open checks. Returns false if that is not enough. */
   #pay(client: Digest, checks: number, now: number): boolean {
-    const earliest = now - this.#options.executor.most.checks / openChecksPerMs
+    const { executor, validators } = this.#options
+    const msEach = validators / openChecksPerMs
+    const earliest = now - executor.most.checks * msEach
     const since = Math.min(now, Math.max(earliest, this.#earnsSince.get(client) ?? now))
-    const paidUntil = since + checks / openChecksPerMs
+    const paidUntil = since + checks * msEach
     this.#earnsSince.set(client, paidUntil <= now ? paidUntil : since)
     return paidUntil <= now
   }

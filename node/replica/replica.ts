@@ -100,6 +100,7 @@ export class Replica {
     this.#proposer = new Proposer({
       executor: this.executor,
       mempool,
+      validators: genesis.validators.length,
       perClient: genesis.limits.clientRecords,
       withhold: record => this.admission.withhold(record),
     })

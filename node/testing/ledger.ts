@@ -39,7 +39,13 @@ export class TestLedger {
       missing: () => {},
     })
     const perClient = genesis.limits.clientRecords
-    this.proposer = new Proposer({ executor: this.executor, mempool: this.mempool, perClient, withhold: () => {} })
+    this.proposer = new Proposer({
+      executor: this.executor,
+      mempool: this.mempool,
+      validators: genesis.validators.length,
+      perClient,
+      withhold: () => {},
+    })
     this.#head = tip
   }
 
