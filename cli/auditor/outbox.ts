@@ -33,7 +33,7 @@ const clocksDifferMs = 60_000
 const repeatedMax = 256
 
 /** After a bank's history was read, it waits so many times as long before it can have that done again. */
-const restFactor = 20
+const rest = { factor: 20, msMost: 120_000 } as const
 
 interface TransferReply {
   readonly startedAt: number
@@ -287,7 +287,7 @@ export class Outbox implements Sender {
       ...redemptions.map(([number, redemption]) => money.putOpenRedemption(number, redemption)),
     ]
     await this.#context.write([{ operations }])
-    this.#restsUntil.set(bank, begun + restFactor * (performance.now() - begun))
+    this.#restsUntil.set(bank, performance.now() + Math.min(rest.factor * (performance.now() - begun), rest.msMost))
     log({ kind: 'bank_behind', bank, transfers: transfers.length, redemptions: redemptions.length })
     for (const [number, redemption] of redemptions) this.#redemptions.add(number, redemption)
     for (const [number, settlement] of transfers) this.#transfers.add(number, settlement)
