@@ -139,6 +139,14 @@ export class Queues {
     this.#users.delete(name)
   }
 
+  /** Throws `rate_limited` while a user's queue is unknown, because a lost block is being taken up. */
+  checkKnown(name: string): void {
+    if (this.#overtaken.has(name))
+      throw new MupibError('rate_limited', 'the ledger has just decided a lost block of this user', {
+        hint: 'try again',
+      })
+  }
+
   /**
    * Queues a payment, or restores one that a lost store had approved. Writes what `more` returns together with the
    * decision. Throws `rate_limited` if too many payments wait already, or the user has had too much put on the ledger;
@@ -150,10 +158,7 @@ export class Queues {
     more: () => readonly Change[],
     type: 'present' | 'restore' = 'present',
   ): void {
-    if (this.#overtaken.has(name))
-      throw new MupibError('rate_limited', 'the ledger has just decided a lost block of this user', {
-        hint: 'present it again',
-      })
+    this.checkKnown(name)
     if (type === 'present') this.#context.shares.check(name)
     const user = this.#user(name)
     const { nextSequence } = user.state

@@ -3,6 +3,7 @@ import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, type Identity } from '../shared/identity.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { Budget } from '../shared/shares.ts'
+import { atMost } from '../shared/timers.ts'
 import { identify } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 
@@ -28,7 +29,18 @@ it('an auditor tells a user what it knows of the own tokens, and nobody what it 
   const alice = await identify(world.net, 'user', 'alice')
   await pay(2n)
   expect(await ask(alice)).toEqual(['queued', 'queued', 'unknown', 'unknown'])
+  // asked while the verdict is on its way to the disk, it does not call them unknown
+  const { store } = auditor.context
+  const write = store.write.bind(store)
+  const answered = vi.spyOn(store, 'putBlockAnswer')
+  let during: Promise<string[]> | undefined
+  vi.spyOn(store, 'write').mockImplementation(async operations => {
+    if (answered.mock.calls.length > 0) during ??= ask(alice)
+    if (during !== undefined) await atMost(300, during)
+    return write(operations)
+  })
   await auditor.queues.flush()
+  expect(await during).toEqual(['consumed', 'consumed', 'unknown', 'unknown'])
   await pay(1n)
   expect(await ask(alice)).toEqual(['consumed', 'consumed', 'queued', 'unknown'])
   expect(await ask(await identify(world.net, 'user', 'bob'))).toEqual(['unknown', 'unknown', 'unknown', 'unknown'])

@@ -44,7 +44,10 @@ async function tokenStates(
     const of = parseSerial(serial)
     return { serial, of, banks: banksOf(auditor.home.members, of) }
   })
+  auditor.queues.checkKnown(user)
   const queued = queuedTokens(auditor, user)
+  // a decided block leaves the queue before its answer can be read from the store
+  await auditor.context.written()
   const consumed = new Map<string, Promise<Set<string>>>()
   const states: Record<string, TokenKnown> = {}
   for (const { serial, of, banks } of asked) {
