@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { AuditorWorld } from '../testing/auditor.ts'
@@ -7,6 +7,7 @@ import { TrustBook } from './trust-book.ts'
 it('keeps only so many users in memory, however many keys another auditor invents', async () => {
   const world = await AuditorWorld.start()
   const auditor = await world.auditor({})
+  onTestFinished(() => auditor.close().then(() => world.close()))
   const { trust } = auditor.context
   const keyOf = (number: number): Uint8Array => Buffer.from(number.toString(16).padStart(64, '0'), 'hex')
   const answers = Array.from({ length: 100_001 }, (_, number) => {
@@ -29,6 +30,4 @@ it('keeps only so many users in memory, however many keys another auditor invent
   const read = vi.spyOn(trust, 'trustState')
   expect(book.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 1, gamma: 1 })
   expect(read).toHaveBeenCalledOnce()
-  await auditor.close()
-  await world.close()
 })
