@@ -266,9 +266,9 @@ export class Intake {
     const time = Date.now()
     const { authorizations } = this.#parts
     // one that was accepted a moment ago is still being written
-    await authorizations.told(digest)
+    const told = await authorizations.told(digest)
     const kept = this.#presentedTo(digest, caller)
-    const authorization = kept && (await (wait ? authorizations.after(digest, waitMsMax) : authorizations.told(digest)))
+    const authorization = kept && (wait ? await authorizations.after(digest, waitMsMax) : told)
     if (!authorization) throw new MupibError('not_found', `no payment ${digest} was presented here`, { time })
     return authorization
   }

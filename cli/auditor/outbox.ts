@@ -157,8 +157,9 @@ export class Outbox implements Sender {
       return [{ payload: part[0]![1].payload, state: 'repeated' }]
     })
     const states = new Map(results.map(({ payload, state }) => [payload, state]))
-    const paid = part.filter(([, { payload }]) => ['paid', 'repeated'].includes(states.get(payload) ?? ''))
-    const failed = part.find(transfer => !paid.includes(transfer))
+    const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
+    const paid = part.filter(isPaid)
+    const failed = part.find(transfer => !isPaid(transfer))
     if (failed) this.#transfers.of(bank).lastFailure = states.get(failed[1].payload)
     const { money } = this.#context
     const time = Date.now()
