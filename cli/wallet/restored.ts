@@ -6,6 +6,7 @@ import type { LooseToken } from '../../node/ledger/form.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'
 import { FieldReader } from '../shared/config.ts'
+import { partsOf } from '../shared/parts.ts'
 import { readSignedParts } from '../shared/payment.ts'
 import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'
@@ -122,10 +123,8 @@ export async function statesAt(
   tokens: readonly LooseToken[],
 ): Promise<Known[]> {
   const states: Known[] = []
-  for (let from = 0; from < tokens.length; from += askedMax) {
-    const serials = tokens
-      .slice(from, from + askedMax)
-      .map(({ group, index }) => serialText(members, group.bank, group.publication, index))
+  for (const part of partsOf(tokens, askedMax)) {
+    const serials = part.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
     const request = ['POST', '/tokens/state', { serials }] as const
     const reply: { states?: Record<string, unknown> } =
       party === 'bank' ? await parties.bank(...request) : await parties.auditor(own.auditor, ...request)

@@ -2,6 +2,7 @@
 // network explains itself.
 import pino from 'pino'
 import type { Effect } from '../../consensus/types.ts'
+import { isoTime } from '../../proto/time.ts'
 import type { LogLevel } from '../config.ts'
 import type { Commit } from '../replica/executor.ts'
 import type { NodeEvent } from './http.ts'
@@ -61,7 +62,7 @@ export function finalBlockEvent({ tip, records, verdicts }: Commit): LogEvent {
     view,
     digest: block.digest,
     stateRoot,
-    blockTime: new Date(time).toISOString(),
+    blockTime: isoTime(time),
     records: records.length,
     verdicts,
   }
