@@ -82,9 +82,20 @@ export function writeAtomic(file: string, content: string | Uint8Array, mode = 0
       closeSync(handle)
     }
     renameSync(beside, file)
+    syncPath(dirname(file))
   } catch (error) {
     rmSync(beside, { force: true })
     throw toMupibError(error)
+  }
+}
+
+/** Puts a file's content, or the names in a folder, on disk. */
+export function syncPath(path: string): void {
+  const handle = openSync(path, 'r')
+  try {
+    fsyncSync(handle)
+  } finally {
+    closeSync(handle)
   }
 }
 

@@ -2,6 +2,7 @@
 // killed, its folder remains, perhaps with keys in it, until another process creates one there.
 import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { syncPath } from './files.ts'
 import { isAlive } from './run-file.ts'
 
 /** Removes folders named `path` and a process id if that process no longer runs. */
@@ -13,7 +14,7 @@ export function removeAbandoned(path: string): void {
   }
 }
 
-/** Creates a folder completely or not at all: `fill` writes into a draft beside it. Throws what `fill` throws. */
+/** Creates a folder completely or not at all, even if the power fails: `fill` writes into a draft beside it. Throws what `fill` throws. */
 export async function makeWhole<T>(folder: string, fill: (draft: string) => Promise<T>): Promise<T> {
   const drafts = join(dirname(folder), '.mupib-draft-')
   const draft = `${drafts}${process.pid}`
@@ -21,7 +22,9 @@ export async function makeWhole<T>(folder: string, fill: (draft: string) => Prom
   removeAbandoned(drafts)
   try {
     const filled = await fill(draft)
+    for (const name of ['', ...readdirSync(draft, { recursive: true, encoding: 'utf8' })]) syncPath(join(draft, name))
     renameSync(draft, folder)
+    syncPath(dirname(folder))
     return filled
   } finally {
     rmSync(draft, { recursive: true, force: true })

@@ -93,6 +93,8 @@ export function openSync(given: Place, flags = 'r', mode = 0o666): number {
   const known = files.find(place)
   if (flags === 'r' && !known) throw systemError('ENOENT', 'open', place)
   if (flags === 'wx' && known) throw systemError('EEXIST', 'open', place)
+  // a folder is opened only to be synced
+  if (known && !(known instanceof File)) return 0
   const file = known && flags !== 'w' ? files.file(place, 'open') : files.write(place, Buffer.alloc(0), mode)
   lastDescriptor += 1
   descriptors.set(lastDescriptor, { file, place })
