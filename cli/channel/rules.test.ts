@@ -321,6 +321,11 @@ describe('a vendor', () => {
     )
   })
 
+  it('serves nothing for payment 0 when it comes again (CV3)', () => {
+    const { pair, made } = payments(1)
+    expect(take(pair, made[0]!)).toEqual([])
+  })
+
   it('answers a payment that comes again, and takes two of one index for evidence (CV3)', () => {
     const { pair, made } = payments(3)
     take(pair, made[1]!, made[2]!)

@@ -228,7 +228,9 @@ function take(context: VendorContext, state: VendorState, payments: readonly Pay
     if (payment.index <= last.index && payment.channel === context.channel) {
       const known = taken.find(({ index }) => index === payment.index) ?? context.paymentAt(payment.index)
       if (known && isSamePayment(known, payment)) {
-        if (payment.index === heldIndex(state)) after.push({ type: 'serve', index: payment.index, item: payment.item })
+        // payment 0 pays for nothing
+        const isLastServed = payment.index > 0 && payment.index === heldIndex(state)
+        if (isLastServed) after.push({ type: 'serve', index: payment.index, item: payment.item })
         continue
       }
       // payments accepted earlier in this turn are dropped with the channel, because they are neither on disk nor
