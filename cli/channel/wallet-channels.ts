@@ -129,7 +129,9 @@ export class WalletChannels {
     try {
       return await this.goOn(channel)
     } catch (error) {
-      if (neverOpened.includes(toMupibError(error).code)) await this.store.drop(channel)
+      // once the ledger has opened it, an error is only the vendor's word
+      if (neverOpened.includes(toMupibError(error).code) && !this.store.certified(channel))
+        await this.store.drop(channel)
       throw error
     }
   }

@@ -8,6 +8,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { signClose } from '../../proto/channel/claims.ts'
 import { signPayment } from '../../proto/channel/payment.ts'
 import { signChannel } from '../../proto/channel/terms.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { randomSeed } from '../../proto/keys.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
@@ -204,6 +205,28 @@ describe('a channel of a wallet', () => {
     expect(await openChannel(pair.whose, { channel })).toMatchObject({ state: 'open' })
     expect(await pair.pay(2)).toMatchObject({ served: 2, spent: 10n })
     expect((await pair.till.channels!.show(channel)).here).toMatchObject({ held: 5 })
+  })
+
+  it('is not taken again by a vendor that has forgotten it, once its client has closed it', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    await pair.till.stop()
+    await closeChannel(pair.whose, channel, { alone: true, wait: true })
+    fs.rmSync(`${openVendorHome(pair.world.net.dir, 'kiosk').dir}/channels`, { recursive: true })
+    await pair.restartTill()
+    const other = await pair.open(1)
+    await closeChannel(pair.whose, other, { alone: true, wait: true })
+    await expect.poll(async () => (await pair.till.channels!.show(other)).state).toBe('settled')
+    await expect(openChannel(pair.whose, { channel })).rejects.toMatchObject({ code: 'already_settled' })
+    expect(await pair.till.channels!.list()).toHaveLength(1)
+  })
+
+  it('stays in the wallet if the vendor refuses it after the bank has taken the money', async () => {
+    const pair = await Pair.start()
+    vi.spyOn(pair.till.channels!, 'show').mockRejectedValue(new MupibError('bad_input', 'no'))
+    await expect(pair.open(100)).rejects.toMatchObject({ code: 'bad_input' })
+    await closeChannel(pair.whose, undefined, { alone: true, wait: true })
+    expect(await pair.balances()).toEqual({ client: money, vendor: 0n, escrow: 0n })
   })
 
   it('is ended by the vendor alone, with what it was paid', async () => {
