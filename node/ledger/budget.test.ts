@@ -8,7 +8,7 @@ import { recordLeafHash } from '../../proto/verdict.ts'
 import { finalBlockOperations, heldRecordOperations } from '../replica/chain-store.ts'
 import { createMemoryDatabase } from '../storage/memory-database.ts'
 import { createStateTree, emptyStateRoot } from '../storage/state-tree.ts'
-import { certificateOf, network, spend, startTime, World } from '../testing/ledger-state.ts'
+import { alter, certificateOf, network, spend, startTime, World } from '../testing/ledger-state.ts'
 import { budgetPause, budgetSpent } from './budget.ts'
 
 const dayMs = 86_400_000
@@ -132,6 +132,15 @@ describe('what a client is charged is at least what stores grow by', () => {
     await world.store(...held.map(each => each.signed))
     const blocks = users.map((user, i) => world.block(user, [spend(user, held[i]!.tokens)], { pending: false }))
     await world.store(...blocks)
+  })
+
+  it('with tokens that are released again, which change no row of their publication', () => {
+    const world = new World()
+    const { signed, tokens } = world.publication(512, 'alice')
+    world.run(signed)
+    const apart = tokens.filter((_, index) => index % 128 === 0)
+    const { draft } = world.run(world.block('alice', [spend('alice', [...apart, alter(tokens[1]!)])]))
+    expect([...draft.rows.values()].filter(row => row.length > 1_000)).toEqual([])
   })
 
   it('with channels, and with records that are refused', async () => {

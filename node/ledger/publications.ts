@@ -44,18 +44,23 @@ export function isExpired(state: StateReader, { expiry, outageMs }: PublicationR
 export class Segment {
   readonly hashes: Uint8Array
   readonly #hashes: DataView
+  readonly #before: Uint8Array
   #uses: DataView
   #changed: Uint8Array | undefined
 
   constructor(hashes: Uint8Array, uses: Uint8Array) {
     this.hashes = hashes
     this.#hashes = wordsOf(hashes)
+    this.#before = uses
     this.#uses = wordsOf(uses)
   }
 
-  /** Returns the row of uses if it has changed. */
+  /**
+   * Returns the row of uses if it has changed. Tokens that were used and released leave it as it was; storing it again
+   * would take space that no budget is charged for.
+   */
   get changed(): Uint8Array | undefined {
-    return this.#changed
+    return this.#changed && Buffer.compare(this.#changed, this.#before) !== 0 ? this.#changed : undefined
   }
 
   /** Returns whether the token at `slot` was published with the hash that begins at a byte of `hashes`. */
@@ -75,8 +80,7 @@ export class Segment {
   /** Writes where a token was used; `noPlace` makes it unspent again. */
   setUse(slot: number, { decision, transaction }: UsePlace): void {
     if (!this.#changed) {
-      const { buffer, byteOffset, byteLength } = this.#uses
-      this.#changed = new Uint8Array(buffer, byteOffset, byteLength).slice()
+      this.#changed = new Uint8Array(this.#before)
       this.#uses = wordsOf(this.#changed)
     }
     const at = usesHeadBytes + slot * useBytes
