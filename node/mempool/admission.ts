@@ -232,8 +232,9 @@ export class Admission {
       const sequence = executor.final.sequenceOf(signed)
       // A record that came again while it was becoming final has kept its mark.
       if (!sequence || chain.answer(digest)) continue
-      mempool.add(signed, sequence.name, isProposedOnly)
-      if (!isProposedOnly) this.#admit(signed)
+      // One that was given up stays on disk while a block names it, so there may be more than the quota allows.
+      if (!isProposedOnly && mempool.add(signed, sequence.name) === 'added') this.#admit(signed)
+      else mempool.add(signed, sequence.name, true)
     }
     this.giveUpSpent()
   }

@@ -153,10 +153,12 @@ export class ConsensusLoop {
 
   async #run(): Promise<void> {
     while (!this.#stopped && this.#hasWork()) {
-      // Tasks write by themselves, and may delete what is still waiting to be written.
-      if (this.#exclusive.length > 0) await this.flush()
-      // What a task has stored goes first: until the core knows about it, it may ask for the same again.
-      for (const task of this.#exclusive.splice(0)) this.#inputs.unshift(...(await task()).map(ownInput))
+      for (const task of this.#exclusive.splice(0)) {
+        // Tasks write by themselves, and may delete what is still waiting to be written.
+        await this.flush()
+        // What a task has stored goes first: until the core knows about it, it may ask for the same again.
+        this.#inputs.unshift(...(await task()).map(ownInput))
+      }
       await this.#turn()
     }
   }

@@ -1,9 +1,10 @@
 // Validators that stop and restart: with their store, without it, with another one's, or with a damaged one.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
+import { limits } from '../../proto/limits.ts'
 import { answerKey } from '../storage/keys.ts'
 import { openLevelDatabase } from '../storage/level-database.ts'
 import { TestNetwork } from '../testing/network.ts'
@@ -59,6 +60,24 @@ describe('a validator that was stopped', () => {
     await net.start(0, 1, 2, 3)
     await net.reach(1)
     expect(await net.get(3, `/records/${signed.digest}`)).toMatchObject({ kind: 'publication' })
+  })
+
+  it('starts with more records of a client on disk than its quota allows', async () => {
+    const net = await create()
+    await net.start(0)
+    const raw = await RawClient.open(net, 'auditor', net.validator(0))
+    await until(() => raw.session.isUp)
+    // unpublished tokens, whose signatures are checked before the record becomes work
+    const { tokens } = new Hand(net, 'bank').publication(8, 'ann')
+    const auditor = new Hand(net, 'auditor')
+    for (let count = 0; count < 2; count++) await raw.hand(auditor.block('ann', [tokens]), false)
+    await raw.close()
+    await net.stopValidator(0)
+    const { poolRecordsPerClient } = limits
+    onTestFinished(() => void Object.assign(limits, { poolRecordsPerClient }))
+    Object.assign(limits, { poolRecordsPerClient: 1 })
+    await net.start(0)
+    expect(await net.status(0, () => true)).toMatchObject({ height: 0 })
   })
 })
 
