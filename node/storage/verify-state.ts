@@ -1,5 +1,6 @@
 // Verifies the whole state against its root: every page against its parent, every row against its bucket, and that
 // nothing is left over.
+import { randomBytes } from 'node:crypto'
 import { bytesEqual, toHex, toLatin1 } from '../../proto/bytes.ts'
 import type { Database } from './database.ts'
 import { CorruptionError } from './errors.ts'
@@ -118,6 +119,8 @@ class EntryTable {
   /** Hash table with open addressing: index of an entry + 1, or 0. */
   #slots = new Uint32Array(1 << 16)
   #taken = new Uint8Array(1 << 15)
+  /** Random and odd. Clients choose keys, and could otherwise crowd them all into one run of slots. */
+  readonly #factor = randomBytes(4).readInt32BE() | 1
   size = 0
 
   add(keyHash: HashText, rowHash: HashText): void {
@@ -134,7 +137,7 @@ class EntryTable {
   take(keyHash: HashText, rowHash: HashText): 'match' | 'differs' | 'stray' {
     const wantedKey = keyHash.slice(16)
     const mask = this.#slots.length - 1
-    for (let slot = slotOf(keyHash) & mask; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
+    for (let slot = this.#slotOf(wordOf(keyHash)); this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
       const index = this.#slots[slot]! - 1
       const { chunk, offset } = this.#at(index)
       if (chunk.toString('latin1', offset, offset + 16) !== wantedKey) continue
@@ -158,10 +161,15 @@ class EntryTable {
     return { chunk: this.#chunks[Math.floor(index / entriesPerChunk)]!, offset: (index % entriesPerChunk) * entryBytes }
   }
 
+  /** Multiply-shift hashing (Dietzfelbinger et al., 1997). */
+  #slotOf(word: number): number {
+    return Math.imul(word, this.#factor) >>> Math.clz32(this.#slots.length - 1)
+  }
+
   #insert(index: number): void {
     const { chunk, offset } = this.#at(index)
     const mask = this.#slots.length - 1
-    let slot = chunk.readUInt32BE(offset) & mask
+    let slot = this.#slotOf(chunk.readUInt32BE(offset))
     while (this.#slots[slot] !== 0) slot = (slot + 1) & mask
     this.#slots[slot] = index + 1
   }
@@ -175,8 +183,8 @@ class EntryTable {
   }
 }
 
-/** Returns where to start searching for a key hash, from the first four bytes of its second half. */
-function slotOf(keyHash: HashText): number {
+/** Returns the first four bytes of the second half of a key hash. */
+function wordOf(keyHash: HashText): number {
   const byte = (at: number): number => keyHash.charCodeAt(16 + at)
   return ((byte(0) << 24) | (byte(1) << 16) | (byte(2) << 8) | byte(3)) >>> 0
 }
