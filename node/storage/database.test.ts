@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { describeDatabase, rowsOf } from '../testing/storage/database-suite.ts'
-import { verifyValues, type WriteOp } from './database.ts'
+import { fromStored, toStored, verifyValues, type WriteOp } from './database.ts'
 import { CorruptionError } from './errors.ts'
 import { blockKey, prefixes, rangeOf } from './keys.ts'
 import { openLevelDatabase } from './level-database.ts'
@@ -21,6 +21,11 @@ describeDatabase('level database', async () => {
 })
 
 describeDatabase('memory database', async () => ({ database: createMemoryDatabase(), remove: async () => {} }))
+
+test('an empty value keeps its checksum, however it was made', () => {
+  const key = Uint8Array.of(1)
+  expect(fromStored(key, toStored(key, new Uint8Array(new ArrayBuffer(0))))).toHaveLength(0)
+})
 
 describe('memory database as a disk', () => {
   const put = (number: number, value: number): WriteOp => ({

@@ -52,12 +52,16 @@ export const wholeRange: KeyRange = { gte: Uint8Array.of(0), lt: Uint8Array.of(0
 /** Bytes that the checksum adds to a value. */
 export const checksumBytes = 4
 
+/** Node 20 and 22 forget the initial value for some empty arrays. */
+const checksumOf = (key: Uint8Array, payload: Uint8Array): number =>
+  payload.length === 0 ? crc32(key) : crc32(payload, crc32(key))
+
 /** Encodes a value for storage: payload, then CRC-32 of key ‖ payload. Uses `spare` for it if it fits. */
 export function toStored(key: Uint8Array, payload: Uint8Array, spare?: Buffer): Uint8Array {
   const length = payload.length + checksumBytes
   const stored = spare && length <= spare.length ? spare.subarray(0, length) : Buffer.allocUnsafe(length)
   stored.set(payload)
-  stored.writeUInt32LE(crc32(payload, crc32(key)), payload.length)
+  stored.writeUInt32LE(checksumOf(key, payload), payload.length)
   return stored
 }
 
@@ -75,7 +79,7 @@ export function payloadOf(key: Uint8Array, stored: Uint8Array): Uint8Array | und
   const payload = new Uint8Array(stored.buffer, stored.byteOffset, length)
   const expected =
     (stored[length]! | (stored[length + 1]! << 8) | (stored[length + 2]! << 16) | (stored[length + 3]! << 24)) >>> 0
-  return crc32(payload, crc32(key)) === expected ? payload : undefined
+  return checksumOf(key, payload) === expected ? payload : undefined
 }
 
 /** Reads the whole store to verify every checksum. Returns the number of rows. Throws CorruptionError. */
