@@ -3,6 +3,7 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { NodeEvent } from '../../node/monitoring/http.ts'
+import { faultsTolerated } from '../../proto/chain.ts'
 import { exchange } from '../shared/exchange.ts'
 import { nodeEvents } from '../shared/node-events.ts'
 import { percentile } from '../shared/statistics.ts'
@@ -103,6 +104,8 @@ export class Watch {
   readonly #stop = new AbortController()
   readonly #status = new Map<string, ShownValidator>()
   readonly #askedAt = new Map<string, number>()
+  /** The height of the last block that each validator has reported. */
+  readonly #reached = new Map<string, number>()
   readonly #seconds: Second[] = []
   readonly #blocks: NewBlock[] = []
   readonly #happenings: Happening[] = []
@@ -193,7 +196,7 @@ export class Watch {
 
   #note(by: string, event: NodeEvent): void {
     if (event.type === 'status') this.#status.set(by, shownStatus(by, event))
-    if (event.type === 'block') this.#noteBlock(event)
+    if (event.type === 'block') this.#noteBlock(by, event)
     const words = wordsOf(event)
     if (words === undefined) return
     const said = ofItself.has(event.type) ? `${by} ${words}` : words
@@ -204,9 +207,11 @@ export class Watch {
     if (this.#happenings.length > happeningsMax) this.#happenings.pop()
   }
 
-  /** Every validator reports every block; only the first report counts. */
-  #noteBlock({ height, view, records, verdicts }: NodeEvent): void {
-    if (number(height) <= this.#height) return
+  /** Every validator reports every block. It counts once, when more of them have come so far than may lie. */
+  #noteBlock(by: string, { height, view, records, verdicts }: NodeEvent): void {
+    this.#reached.set(by, number(height))
+    const asFar = [...this.#reached.values()].filter(reached => reached >= number(height))
+    if (number(height) <= this.#height || asFar.length <= faultsTolerated(this.#validators.length)) return
     const tokens = tokensOf(verdicts)
     const block = { height: number(height), view: number(view), at: Date.now(), records: number(records), tokens }
     this.#blocks.unshift(block)
