@@ -1,6 +1,6 @@
 // The folder of a bank, auditor, vendor or user: config, key, certificate, store, and run.json of the running
 // process.
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { readGenesis, readIdentity } from '../../node/config.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
@@ -60,16 +60,28 @@ export const identityOf = ({ network, key, certificate, roots }: PartyHome): Ide
 
 /**
  * Finds a party's config: `dir` is its own folder, or the network's folder with one of the given name. Throws
- * `bad_config` if there is none.
+ * `bad_config` if there is none, or it is somebody else's.
  */
 export function partyConfigFile(dir: string, role: PartyRole, folder: string = role): string {
   const inside = join(dir, folder, 'config.json')
   if (statOf(inside) !== undefined) return inside
   const own = join(dir, 'config.json')
-  if (statOf(own) !== undefined) return own
+  if (statOf(own) !== undefined) {
+    const name = folder === role ? undefined : nameIn(own)
+    if (name === undefined || name === basename(folder)) return own
+    throw new MupibError('bad_config', `${dir} is the folder of ${name}, not of ${basename(folder)}`, {
+      hint: "name the network's directory with --dir",
+    })
+  }
   throw new MupibError('bad_config', `no config of ${role === 'auditor' ? 'an' : 'a'} ${role} in ${dir}`, {
     hint: 'name the directory of a network with --dir, or make one with "mupib testnet up"',
   })
+}
+
+/** Returns the name in the certificate beside a config; undefined if there is none yet. */
+function nameIn(file: string): string | undefined {
+  const certificate = besideFile(file, readConfig(file).text('certificate', 'certificate.pem'))
+  return statOf(certificate) && readOwnCertificate(certificate).name
 }
 
 /** Returns a party's service if it is running. Reads only the files that this needs. */
