@@ -179,7 +179,12 @@ export class ScriptedAuditor {
   rule(digest: Digest, answer: AnswerName, key: SigningKey = this.identity.key): StatementJson {
     const { network, certificate } = this.identity
     const reason = answer === 'declined' ? 'invalid_tokens' : ''
-    const heading = { network, signer: certificate.facts.fingerprint, payload: digest, time: Date.now() }
+    const heading = {
+      network,
+      signer: certificate.facts.fingerprint,
+      payload: digest,
+      time: Date.now() - this.behindMs,
+    }
     const authorization = statementToJson(
       signStatement({ kind: 'authorization', ...heading, answer, reason, block: 0 }, key),
     )

@@ -53,7 +53,7 @@ export function backupText(wallet: Wallet, passphrase?: string): string {
       tokens = []
       byGroup.set(token.group, tokens)
       const { bank, publication } = token.group
-      groups.push({ group: token.group, proof: book.store.proof(bank, publication), tokens })
+      groups.push({ group: token.group, proof: book.store.group(bank, publication)!.proof, tokens })
     }
     tokens.push(token)
   }
@@ -162,7 +162,7 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
 export async function fillStore(store: WalletStore, backup: Backup, now: number): Promise<void> {
   const { groups, tokens, entries, createdAt } = backup
   const operations: WriteOp[] = [
-    ...groups.map(({ group, proof }) => store.putGroup(group, proof)),
+    ...groups.map(({ group, proof }) => store.putGroup({ group, proof, ranges: [] })),
     ...tokens.map(token => store.putChange({ name: tokenName(token), token, state: token.state })),
     ...entries.flatMap(entry => store.putEntry(entry)),
     store.putTotals({ ...noTotals, received: tokens.length }),

@@ -70,13 +70,14 @@ export class WalletBook {
     return this.#lastNumber
   }
 
-  /** Stores entries, together with what happens to their tokens, in one write. */
+  /** Stores entries, together with what happens to their tokens, in one write. Throws `bad_input` and changes nothing if it could not read one again. */
   note(
     noted: Entry | readonly Entry[],
     events: WalletEvent | readonly WalletEvent[] = [],
     more: readonly WriteOp[] = [],
   ): Promise<void> {
     const entries = [noted].flat()
+    for (const entry of entries) if (!this.#open.has(entry.number)) this.store.checkEntry(entry)
     for (const entry of entries)
       if (isOpenEntry(entry)) this.#open.set(entry.number, entry)
       else this.#open.delete(entry.number)

@@ -196,7 +196,9 @@ function addReturn(user: Command): void {
           const rows = await Promise.all(outcomes.map(outcomeJson))
           output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows))
           const problem = outcomes.find(outcome => outcome.problem)?.problem
+          const { isShortReturn } = await entriesModule()
           if (problem) process.exitCode = exitCodeOf(problem)
+          else if (outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
         }),
       ),
     'mupib user return --count 10 --user alice',

@@ -72,6 +72,10 @@ export function isOpenEntry(entry: Entry): boolean {
   }
 }
 
+/** Returns whether a return is decided, and some of its tokens brought nothing. */
+export const isShortReturn = ({ refunded, payment }: ReturnEntry): boolean =>
+  refunded !== undefined && refunded < payment.tokens.length
+
 export function entryToJson(entry: Entry): Record<string, unknown> {
   const { kind, number, time } = entry
   const heading = { kind, number, time: isoTime(time) }
@@ -168,7 +172,8 @@ export function entryView(entry: Entry): Record<string, unknown> {
     case 'return': {
       const { digest, payment, refunded } = entry
       const state = refunded === undefined ? 'open' : 'returned'
-      return { ...heading, state, tokens: payment.tokens.length, payment: digest, refunded }
+      const reason = isShortReturn(entry) ? `the bank refunded only ${refunded}` : undefined
+      return { ...heading, state, tokens: payment.tokens.length, payment: digest, refunded, reason }
     }
   }
 }

@@ -142,6 +142,8 @@ export async function restoreWallet(
   )
   if (statOf(join(folder, 'config.json')) || statOf(join(folder, 'key.json')))
     throw new MupibError('bad_input', `${folder} holds a wallet already`, { hint: 'name another folder' })
+  if (statOf(join(folder, 'genesis.json')) && statOf(join(folder, 'users')))
+    throw new MupibError('bad_input', `${folder} holds a network`, { hint: 'name a new folder with --dir' })
   // the store comes first, so that a folder with a config is a complete wallet
   const database = await openLevelDatabase(join(folder, 'store'), { genesisHash: bytesOfHex(backup.network) })
   const store = new WalletStore(database, backup.network)

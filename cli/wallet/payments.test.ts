@@ -239,6 +239,12 @@ describe('a wallet whose folder is an old copy', () => {
     await expect(old.returnTokens()).rejects.toMatchObject({ code: 'store_behind' })
   })
 
+  it('finds out when it recovers', async () => {
+    const old = await oldCopy(wallet => wallet.pay(newspaper('kiosk', 3n)))
+    expect((await old.recover(true)).problem).toMatchObject({ code: 'too_early' })
+    expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
+  })
+
   it('gets the tokens of a withdrawal that it lacks, and doubts them all', async () => {
     const old = await oldCopy(wallet => wallet.withdraw(10))
     expect((await old.recover(true)).problem).toMatchObject({ code: 'too_early' })

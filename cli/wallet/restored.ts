@@ -4,6 +4,7 @@
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
 import { isoTime } from '../../proto/time.ts'
 import { FieldReader } from '../shared/config.ts'
 import { partsOf } from '../shared/parts.ts'
@@ -75,10 +76,17 @@ async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, b
   return true
 }
 
-interface KnownOrder {
-  readonly order: string
-  readonly count: number
-  readonly publication: number
+/** Reads the bank's list of orders. Throws `malformed`. */
+function readOrders(reply: unknown): { order: string; count: number; publication: number }[] {
+  const listed = new FieldReader(reply, "the bank's orders", 'malformed').array('orders', Number.MAX_SAFE_INTEGER)
+  return listed.map(value => {
+    const fields = new FieldReader(value, 'an order', 'malformed')
+    return {
+      order: fields.hex('order', 16),
+      count: fields.integer('count', 1, limits.publicationTokens),
+      publication: fields.integer('publication', 0, Number.MAX_SAFE_INTEGER),
+    }
+  })
 }
 
 /**
@@ -90,14 +98,14 @@ export async function findOrders(
   { members, own, seed }: WalletHome,
   book: WalletBook,
 ): Promise<void> {
-  const { orders } = await parties.bank<{ orders: readonly KnownOrder[] }>('GET', '/withdrawals')
+  const orders = readOrders(await parties.bank('GET', '/withdrawals'))
   const known = new Set<string>()
   for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
     if (entry.kind === 'withdrawal') known.add(entry.order)
   const { certificates } = members.named('bank', own.bank)
   for (const { order, count, publication } of orders) {
     // a backup has tokens without the orders that brought them
-    const hasTokens = certificates.some(({ fingerprint }) => book.store.hasGroup(fingerprint, publication))
+    const hasTokens = certificates.some(({ fingerprint }) => book.store.group(fingerprint, publication))
     if (known.has(order) || hasTokens) continue
     const namedAt = orderedAt(order, seed) ?? 0
     // whoever saw an order that the bank refused can send it again, so that one says nothing about the store

@@ -3,8 +3,8 @@
 //    it is gone.
 // U2 A payment takes free tokens that add up to exactly its price, none of which the vendor may refuse before the
 //    payment's deadline. Those that expire first go first.
-// U3 Pledged tokens become free again only by the auditor's signed `declined` or `not_queued`. A vendor's word frees
-//    none.
+// U3 Pledged tokens become free again only by the auditor's signed `declined` or `not_queued`, and not before its date.
+//    A vendor's word frees none.
 // U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
 //    remains a claim against the vendor.
 //    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank.
@@ -15,6 +15,7 @@
 //    that they know of no use of it. Their answers count only once every payment signed before the restore has run
 //    out. The same holds for tokens that become free or arrive through something begun before it. Only the bank's
 //    word ends an unchecked token, and the user may return it whatever the auditor says.
+// U7 A token arrives once, and all tokens of a publication agree in what they share, whatever the bank sends.
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { assert, MupibError } from '../../proto/errors.ts'

@@ -16,6 +16,15 @@ export interface Restoration {
   readonly backedUpAt: number
 }
 
+/** What the wallet's tokens of one publication share. It stays when they are gone. */
+export interface KeptGroup {
+  readonly group: TokenGroup
+  /** That the publication is final, as received from the bank. */
+  readonly proof: unknown
+  /** First and last index of the tokens of each withdrawal since the wallet was made or restored. */
+  readonly ranges: readonly (readonly [first: number, last: number])[]
+}
+
 /** Takes plain JSON only: amounts as text, bytes as hex. */
 const encode = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value))
 const decode = (row: Uint8Array): Record<string, unknown> =>
@@ -59,10 +68,14 @@ export class WalletStore {
     return state ? { type: 'put', key, value: encodeToken(token.signature, state) } : { type: 'delete', key }
   }
 
-  /** Stores what the wallet's tokens of one publication share, with the proof that the publication is final. */
-  putGroup(group: TokenGroup, proof: unknown): WriteOp {
+  putGroup({ group, proof, ranges }: KeptGroup): WriteOp {
     const key = actorKey(actorPrefixes.walletGroup, group.bank, group.publication)
-    return { type: 'put', key, value: encode({ group: groupToJson(group), proof }) }
+    return { type: 'put', key, value: encode({ group: groupToJson(group), proof, ranges }) }
+  }
+
+  /** Throws `bad_input` for an entry that could not be read again: the wallet would never open. */
+  checkEntry(entry: Entry): void {
+    entryFromJson(decode(encode(entryToJson(entry))), this.#network, 'bad_input')
   }
 
   putEntry(entry: Entry): WriteOp[] {
@@ -118,10 +131,12 @@ export class WalletStore {
     return tokens
   }
 
-  /** Returns the proof that a publication is final, as received from the bank. */
-  proof(bank: Digest, publication: number): unknown {
+  /** Returns undefined unless tokens of the publication have arrived. */
+  group(bank: Digest, publication: number): KeptGroup | undefined {
     const row = this.#database.get(actorKey(actorPrefixes.walletGroup, bank, publication))
-    return row && decode(row).proof
+    if (!row) return undefined
+    const { group, proof, ranges = [] } = decode(row)
+    return { group: groupFromJson(group, 'group', 'store_corrupt'), proof, ranges: ranges as KeptGroup['ranges'] }
   }
 
   entry(number: number): Entry | undefined {
@@ -141,10 +156,5 @@ export class WalletStore {
     const range = actorRange(actorPrefixes.walletEntry)
     for await (const [, row] of this.#database.iterate({ ...range, reverse: true, limit }))
       yield entryFromJson(decode(row), this.#network, 'store_corrupt')
-  }
-
-  /** Returns whether tokens of the publication have arrived. */
-  hasGroup(bank: Digest, publication: number): boolean {
-    return this.#database.get(actorKey(actorPrefixes.walletGroup, bank, publication)) !== undefined
   }
 }

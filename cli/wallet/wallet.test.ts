@@ -3,11 +3,12 @@ import * as path from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
-import { toHex } from '../../proto/bytes.ts'
+import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { certificateToPem, parseCertificate } from '../../proto/certificates.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { groupDigest, signToken } from '../../proto/token.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateToText } from '../shared/identity.ts'
@@ -18,6 +19,7 @@ import { userKey } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld, type ScriptedAuditor } from '../testing/party-world.ts'
 import { openWalletHome, renewHome } from './home.ts'
 import { backUp, restoreWallet } from './operations.ts'
+import { doubtTokens } from './restored.ts'
 import type { PaymentState } from './rules.ts'
 import type { Outcome, Wallet } from './wallet.ts'
 import { checkWithdrawn } from './withdrawn.ts'
@@ -99,6 +101,76 @@ describe('withdrawing', () => {
   })
 })
 
+describe('a bank that answers an order with tokens of an earlier one (U7)', () => {
+  /** Alice has withdrawn two tokens. The bank answers her further orders with what `lie` makes of that reply. */
+  async function lyingBank(lie: (first: Issue, world: PartyWorld) => Issue = first => first) {
+    const { world } = await setUp()
+    await world.till('kiosk')
+    const issuing = vi.spyOn(world.bank, 'issueFinal')
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(2)
+    issuing.mockResolvedValue(lie(await issuing.mock.results[0]!.value, world))
+    return { world, wallet }
+  }
+  type Issue = Awaited<ReturnType<PartyWorld['bank']['issueFinal']>>
+
+  it('does not get spent tokens into the wallet again', async () => {
+    const { world, wallet: before } = await lyingBank()
+    await before.pay(newspaper())
+    await before.close()
+    const wallet = await world.openWallet(before.home.dir)
+    await expect(wallet.withdraw(2)).rejects.toThrow(/have come before/)
+    expect(counts(wallet)).toEqual([0, 0, 2])
+  })
+
+  it('gets them only unchecked into a restored wallet, which does not know them', async () => {
+    const { world, wallet } = await lyingBank()
+    await wallet.pay(newspaper())
+    const [file, folder] = [path.join(world.net.dir, 'backup.json'), path.join(world.net.dir, 'restored')]
+    backUp(wallet, file, undefined)
+    await restoreWallet(file, folder, world.net.dir, undefined)
+    const restored = await world.openWallet(folder)
+    await restored.withdraw(2)
+    expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 2 })
+  })
+
+  it('does not alter the tokens that are there', async () => {
+    const { wallet } = await lyingBank((first, { bank: { home } }) => {
+      const group = { ...first.tokens[0]!.group, issuedAt: 1 }
+      const signature = signToken(groupDigest(bytesOfHex(home.network), group), 9, home.key)
+      return { ...first, tokens: [{ group, index: 9, signature }] }
+    })
+    await expect(wallet.withdraw(1)).rejects.toThrow(/differ from earlier tokens/)
+  })
+})
+
+describe('a wallet stores nothing that it could not read again', () => {
+  it('such as a payment for no item', async () => {
+    const { world } = await setUp()
+    await world.till('kiosk')
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(2)
+    await expect(wallet.pay({ ...newspaper(), item: '' })).rejects.toMatchObject({ code: 'bad_input' })
+    await wallet.close()
+    expect(counts(await world.openWallet(wallet.home.dir))).toEqual([2, 0, 0])
+  })
+
+  it('such as an order that its bank makes up', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    await doubtTokens(wallet.book)
+    vi.spyOn(world.bank, 'ordersOf').mockResolvedValue([{ order: 'ab'.repeat(16), count: 0, publication: 9 }] as never)
+    expect(await wallet.recover()).toMatchObject({ outcomes: [], problem: { code: 'malformed' } })
+  })
+})
+
+it("no wallet is opened under somebody else's name", async () => {
+  const { world } = await setUp()
+  const { dir } = (await world.wallet('alice')).home
+  expect(openWalletHome(dir, 'alice').name).toBe('alice')
+  expect(() => openWalletHome(dir, 'bob')).toThrow(/folder of alice, not of bob/)
+})
+
 describe('an auditor that makes up a payment of its user, or the time of one', () => {
   it('makes none of the tokens doubtful', async () => {
     const { world, auditor } = await setUp()
@@ -146,6 +218,21 @@ describe('paying', () => {
     expect((await wallet.pay({ vendor: 'cafe', item: 'coffee' })).entry).toMatchObject({ state: 'delivered' })
     expect(counts(wallet)).toEqual([3, 0, 5])
     expect((await wallet.history()).map(({ kind }) => kind)).toEqual(['payment', 'payment', 'payment', 'withdrawal'])
+  })
+
+  it('has no tokens back before the date of the rejection (U3)', async () => {
+    const { world, auditor } = await setUp()
+    await world.till('kiosk')
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(4)
+    auditor.script = () => 'declined'
+    auditor.behindMs = -300
+    const { entry } = await wallet.pay(newspaper())
+    expect(entry.state).toBe('declined')
+    expect(Date.now() + 1).toBeGreaterThanOrEqual(entry.authorization!.statement.time)
+    auditor.behindMs = -86_400_000
+    expect(await wallet.pay(newspaper())).toMatchObject({ entry: { state: 'open' }, problem: { code: 'too_early' } })
+    expect(counts(wallet)).toEqual([2, 2, 0])
   })
 
   it('signs nothing that cannot be right', async () => {

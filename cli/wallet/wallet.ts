@@ -3,12 +3,14 @@
 // of the commands, so nothing here prints.
 import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
 import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { parseAmount } from '../../proto/money.ts'
+import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
 import type { PartyHome } from '../shared/actor-home.ts'
 import { readAuthorization, readReceipt } from '../shared/authorization.ts'
@@ -16,6 +18,7 @@ import { toMupibError } from '../shared/errors.ts'
 import { informationDigest, type PaymentInformation } from '../shared/information.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { type PresentedPayment, paymentDigest, presentedToJson, userPaymentToJson } from '../shared/payment.ts'
+import { Turn } from '../shared/turn.ts'
 import { WalletBook } from './book.ts'
 import { Counterparties, type KnownVendor } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
@@ -24,7 +27,7 @@ import { checkRestored, findOrders, refuseOldCopy } from './restored.ts'
 import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
 import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
 import { type Restoration, WalletStore } from './store.ts'
-import { checkWithdrawn } from './withdrawn.ts'
+import { checkWithdrawn, groupAfter } from './withdrawn.ts'
 
 export interface WalletSettings {
   /** Name of the bank that issues its tokens. */
@@ -81,6 +84,8 @@ export class Wallet {
   readonly #parties: Counterparties
   readonly #news: MemberNews
   readonly #ending = new AbortController()
+  /** Withdrawals are stored one after the other, so that each is compared with all before it. */
+  readonly #receiving = new Turn()
   #isCurrent: Promise<void> | undefined
   /** Entries in progress, by number; nothing else works on them meanwhile. */
   readonly #busy = new Map<number, Promise<Outcome>>()
@@ -143,10 +148,15 @@ export class Wallet {
       this.home.members.current('bank', this.home.own.bank, Date.now())
       const reply = await this.#parties.bank<Record<string, unknown>>('POST', '/withdrawals', { order, count })
       const withdrawn = await this.#news.read(() => checkWithdrawn(reply, this.home, count))
-      const { publication, group, tokens, proof } = withdrawn
+      const { publication, tokens, publishedAt } = withdrawn
       const done = { ...entry, publication }
-      const event: WalletEvent = { type: 'receive', tokens, as: this.#surenessOf(entry) }
-      await this.book.note(done, event, [this.book.store.putGroup(group, proof)])
+      // a bank can answer a new order with the tokens of an old one
+      const as = this.#surenessOf({ time: Math.min(entry.time, publishedAt) })
+      await this.#receiving.run(() =>
+        this.book.note(done, { type: 'receive', tokens, as }, [
+          this.book.store.putGroup(groupAfter(withdrawn, this.book)),
+        ]),
+      )
       return done
     } catch (error) {
       if (error instanceof MupibError && orderRefusals.has(error.code)) await this.book.drop(entry)
@@ -155,7 +165,7 @@ export class Wallet {
   }
 
   /** What results from something begun before a restore may have been used by the original wallet (U6). */
-  #surenessOf({ time }: Entry): 'free' | 'unchecked' {
+  #surenessOf({ time }: Pick<Entry, 'time'>): 'free' | 'unchecked' {
     return this.restoration !== undefined && time <= this.restoration.restoredAt ? 'unchecked' : 'free'
   }
 
@@ -290,9 +300,23 @@ export class Wallet {
     const state = wasOpen || next === 'delivered' ? next : entry.state
     if (authorization === entry.authorization && receipt === entry.receipt) return entry
     const change = wasOpen ? eventOf(state) : undefined
+    if (change === 'free') await this.#outlast(authorization!.statement.time)
     const told: PaymentEntry = { ...entry, authorization, receipt, state }
     await this.book.note(told, change && this.#eventFor(entry, change))
     return told
+  }
+
+  /**
+   * Waits until the date of a rejection has passed. An auditor that dated it after a later use of the tokens could put
+   * the payment into a block after all, and the rejection would prove nothing (U3). Throws `too_early` if that is far off.
+   */
+  async #outlast(time: number): Promise<void> {
+    const aheadMs = time - Date.now()
+    if (aheadMs > this.home.genesis.timing.driftMs)
+      throw new MupibError('too_early', `the auditor has dated its rejection ${isoTime(time)}`, {
+        hint: 'check this clock; mupib user recover frees the tokens after that time',
+      })
+    if (aheadMs > 0) await pause(aheadMs)
   }
 
   #eventFor(entry: PaymentEntry, type: 'spend' | 'free'): WalletEvent {
@@ -303,7 +327,7 @@ export class Wallet {
   /**
    * Continues everything that is open: orders, payments, returns, tokens of a restored wallet. Returns how far each
    * came, and why restored tokens are still unchecked. Only an auditor's signed answer frees tokens.
-   * @param mayBeOld also ask the bank for orders that the store lacks
+   * @param mayBeOld also ask bank and auditor for what the store lacks
    */
   async recover(
     mayBeOld = this.restoration !== undefined,
@@ -318,8 +342,9 @@ export class Wallet {
     // returns that came of them
     const began = this.book.openEntries.filter(({ number }) => !outcomes.some(({ entry }) => entry.number === number))
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
+    const old = mayBeOld ? await this.#checkStore().then(() => undefined, toMupibError) : undefined
     const problem = await this.checkRestored().then(() => undefined, toMupibError)
-    return { outcomes, problem: problem ?? lost }
+    return { outcomes, problem: problem ?? lost ?? old }
   }
 
   #recoverEntry(entry: Entry): Promise<Outcome> {

@@ -7,7 +7,10 @@ import { MupibError } from '../../proto/errors.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
 import { groupDigest, type TokenGroup, verifyToken } from '../../proto/token.ts'
 import { FieldReader } from '../shared/config.ts'
-import { groupFromJson } from '../shared/payment.ts'
+import { groupFromJson, groupToJson } from '../shared/payment.ts'
+import type { WalletBook } from './book.ts'
+import { tokenName } from './rules.ts'
+import type { KeptGroup } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
 /** Tokens from a withdrawal. */
@@ -16,6 +19,8 @@ export interface Withdrawn {
   readonly group: TokenGroup
   readonly tokens: readonly LooseToken[]
   readonly proof: unknown
+  /** When the publication became final, in milliseconds since 1970. */
+  readonly publishedAt: number
 }
 
 const fail = (why: string): never => {
@@ -35,7 +40,7 @@ export function checkWithdrawn(reply: Record<string, unknown>, home: WalletHome,
     }
   })
   const { group } = read[0]!
-  checkPublication(group, publication, proof, home)
+  const publishedAt = checkPublication(group, publication, proof, home)
   const bank = home.members.named('bank', home.own.bank)
   const { publicKey } = home.members.certificateOf('bank', home.own.bank, group.bank)
   if (group.value !== bank.tokenValue) fail(`each is worth ${group.value}, not ${bank.tokenValue}`)
@@ -47,12 +52,29 @@ export function checkWithdrawn(reply: Record<string, unknown>, home: WalletHome,
     if (!verifyToken(digest, { ...token, group: 0 }, publicKey)) fail('one is not signed by the bank')
   }
   if (new Set(read.map(({ index }) => index)).size < count) fail('one comes twice')
-  return { publication: group.publication, group, proof, tokens: read.map(token => ({ ...token, group })) }
+  return { publication: group.publication, group, proof, publishedAt, tokens: read.map(token => ({ ...token, group })) }
 }
 
-function checkPublication(group: TokenGroup, publication: unknown, proof: unknown, { genesis }: WalletHome): void {
-  const { record } = verifyProof(parseProof(JSON.stringify(proof)), genesis)
+/** Returns the time of its block. */
+function checkPublication(group: TokenGroup, publication: unknown, proof: unknown, { genesis }: WalletHome): number {
+  const { record, time } = verifyProof(parseProof(JSON.stringify(proof)), genesis)
   if (record.kind !== 'publication' || record.refusal !== undefined) fail('the proof is not of a publication')
   if (record.signer !== group.bank || record.number !== group.publication || publication !== group.publication)
     fail('the proof is of another publication')
+  return time
+}
+
+/**
+ * Returns what is kept of a publication once these tokens are taken too. Throws `refused` if they would make the wallet
+ * spend a token twice, or alter those that it has (U7).
+ */
+export function groupAfter({ group, tokens, proof }: Withdrawn, book: WalletBook): KeptGroup {
+  const indices = tokens.map(({ index }) => index).sort((a, b) => a - b)
+  const [first, last] = [indices[0]!, indices.at(-1)!]
+  const known = book.store.group(group.bank, group.publication) ?? { group, proof, ranges: [] }
+  if (JSON.stringify(groupToJson(known.group)) !== JSON.stringify(groupToJson(group)))
+    fail('they differ from earlier tokens of their publication')
+  const isRepeated = known.ranges.some(([from, to]) => from <= last && first <= to)
+  if (isRepeated || tokens.some(token => book.tokens.has(tokenName(token)))) fail('they have come before')
+  return { ...known, ranges: [...known.ranges, [first, last]] }
 }
