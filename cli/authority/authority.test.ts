@@ -9,7 +9,7 @@ import { readOwnCertificate } from '../shared/actor-home.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
 import { issue, renew, revoke } from './authority.ts'
 import { openAuthorityHome } from './home.ts'
-import { keepDecided, keepPending, readPending } from './records.ts'
+import { type KeptRecord, keepDecided, keepPending, readPending } from './records.ts'
 
 let folder: string
 let network: SoloNetwork
@@ -22,6 +22,13 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }))
 const revokes = (named: string): Promise<unknown> =>
   revoke({ dir: network.dir, limitMs: 1, progress: () => {} }, named, 'stolen')
 const withCode = (code: string) => expect.objectContaining({ code })
+
+function revocation(number: number, certificate = zeroDigest): KeptRecord {
+  const home = openAuthorityHome({ dir: network.dir })
+  const place = { network: home.network, signer: home.root.facts.fingerprint, number, previous: zeroDigest }
+  const signed = signRecord({ kind: 'revocation', ...place, certificate, reason: 'stolen' } as const, home.key)
+  return { signed, certificate: undefined }
+}
 
 it('no certificate is issued in the name of a service of another role', async () => {
   const out = join(folder, 'shop')
@@ -51,6 +58,21 @@ it.each(['user', 'vendor'] as const)(
   },
 )
 
+it("no certificate is issued for somebody else's key, or for one that is being revoked", async () => {
+  const issued = (name: string, out: string, publicKey?: string) =>
+    issue({ dir: network.dir }, name, {
+      role: 'user',
+      out: join(folder, out),
+      days: 1,
+      ...(publicKey && { publicKey }),
+    })
+  const { facts } = readOwnCertificate((await issued('alice', 'one')).file!)
+  const key = toHex(facts.publicKey)
+  await expect(issued('mallory', 'two', key)).rejects.toEqual(withCode('conflict'))
+  keepPending(openAuthorityHome({ dir: network.dir }), revocation(1, facts.fingerprint))
+  await expect(issued('alice', 'three', key)).rejects.toEqual(withCode('certificate_dead'))
+})
+
 it('revoke takes the name of a user or a vendor that has one certificate', async () => {
   const issued = (role: 'user' | 'vendor', out: string) =>
     issue({ dir: network.dir }, 'bo', { role, out: join(folder, out), days: 1 })
@@ -64,14 +86,16 @@ it('revoke takes the name of a user or a vendor that has one certificate', async
 
 it('R5: a record is not kept for a number that another command has just had decided', () => {
   const home = openAuthorityHome({ dir: network.dir })
-  const place = { network: home.network, signer: home.root.facts.fingerprint, number: 1, previous: zeroDigest }
-  const revocation = (reason: string) => ({
-    signed: signRecord({ kind: 'revocation', ...place, certificate: zeroDigest, reason } as const, home.key),
-    certificate: undefined,
-  })
-  keepDecided(home, revocation('first'), '{}')
-  expect(() => keepPending(home, revocation('second'))).toThrow(withCode('already_running'))
+  keepDecided(home, revocation(1), '{}')
+  expect(() => keepPending(home, revocation(1, 'ab'.repeat(32)))).toThrow(withCode('already_running'))
   expect(readPending(home, 'revocation')).toBeUndefined()
+})
+
+it('a command that finishes late leaves the record of the next one waiting', () => {
+  const home = openAuthorityHome({ dir: network.dir })
+  keepPending(home, revocation(2))
+  keepDecided(home, revocation(1), '{}')
+  expect(readPending(home, 'revocation')?.signed.record.number).toBe(2)
 })
 
 it('renew refuses a missing folder before it asks the ledger', async () => {

@@ -16,8 +16,8 @@ import { parsePublicKey, statOf, writeAtomic, writeKeyFile } from '../shared/fil
 import { type Decision, decide, type Request } from './decide.ts'
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
 import { knownMembers, memberNamed } from './members.ts'
-import { revokedCertificates } from './records.ts'
-import { issuedTo, keepIssued, keptRoles, keysOf, replacedBy } from './users.ts'
+import { readPending, revokedCertificates } from './records.ts'
+import { checkOwner, issuedFor, issuedTo, keepIssued, keptRoles, keysOf, replacedBy } from './users.ts'
 
 const dayMs = 86_400_000
 /** A new certificate starts a little in the past, so that clocks that are behind accept it at once. */
@@ -46,8 +46,8 @@ const decided = ({ record, digest, height, time, proofFile }: Decision): Decided
 })
 
 /**
- * Revokes a certificate, given by its file, by the name of a party that has had only one, or, for a member's, by its
- * fingerprint. Throws `usage`, `not_found`, `bad_certificate`, `wrong_role`, and the ledger's refusal.
+ * Revokes a key, given by the file of a certificate, by the name of a party that has had only one key, or, for a member's,
+ * by a certificate's fingerprint. Throws `usage`, `not_found`, `bad_certificate`, `wrong_role`, and the ledger's refusal.
  */
 export async function revoke(
   asking: Asking,
@@ -57,21 +57,34 @@ export async function revoke(
   const home = openAuthorityHome(asking)
   if (Buffer.byteLength(reason) > limits.reasonBytes || /\p{Cc}/u.test(reason))
     throw new MupibError('usage', `a reason is at most ${limits.reasonBytes} bytes, without control characters`)
-  const certificate = revocable(home, named)
-  const request: Request = {
-    record: { kind: 'revocation', certificate, reason },
-    certificate: undefined,
-    isMetBy: record => record.kind === 'revocation' && record.certificate === certificate,
+  const revokeOne = (certificate: Digest): Promise<Decision> => {
+    const request: Request = {
+      record: { kind: 'revocation', certificate, reason },
+      certificate: undefined,
+      isMetBy: record => record.kind === 'revocation' && record.certificate === certificate,
+    }
+    return decide(home, request, asking.limitMs, asking.progress)
   }
-  const decision = await decide(home, request, asking.limitMs, asking.progress)
-  return { certificate, reason, ...decided(decision) }
+  const found = revocable(home, named)
+  const { fingerprint } = found.facts
+  for (const other of othersAlive(home, found)) await revokeOne(other)
+  return { certificate: fingerprint, reason, ...decided(await revokeOne(fingerprint)) }
 }
 
-/** Returns the fingerprint to revoke. Refuses a revocation that would have no effect, so that nobody relies on it. */
-function revocable(home: AuthorityHome, named: string): Digest {
+/** Returns the other certificates for the key of a user or a vendor. The ledger itself knows those of members. */
+function othersAlive(home: AuthorityHome, { role, name, facts }: Certificate): Digest[] {
+  const kept = keptRoles.find(candidate => candidate === role)
+  const others = (kept ? issuedFor(home, kept, name, facts.publicKey) : []).map(other => other.facts.fingerprint)
+  const left = new Set([facts.fingerprint, ...(others.length > 1 ? revokedCertificates(home) : [])])
+  return others.filter(other => !left.has(other))
+}
+
+/** Returns the certificate to revoke. Refuses a revocation that would have no effect, so that nobody relies on it. */
+function revocable(home: AuthorityHome, named: string): Certificate {
   if (/^[0-9a-f]{64}$/.test(named)) {
-    if (knownMembers(home).some(member => member.certificates.some(({ facts }) => facts.fingerprint === named)))
-      return named
+    const all = knownMembers(home).flatMap(member => member.certificates)
+    const known = all.find(({ facts }) => facts.fingerprint === named)
+    if (known) return known
     throw new MupibError('not_found', `no member has a certificate ${named}`, {
       hint: 'name the certificate of a vendor or a user by its file',
     })
@@ -81,19 +94,19 @@ function revocable(home: AuthorityHome, named: string): Digest {
     const certificate = readCertificate(named)
     checkIssued(home, certificate, named)
     if (certificate.role === 'validator') throw validatorError(certificate.name)
-    return certificate.facts.fingerprint
+    return certificate
   }
   const issued = keptRoles.flatMap(role => issuedTo(home, role, named))
   const isMember = knownMembers(home).some(({ name }) => name === named)
-  if (issued.length === 1 && !isMember) return issued[0]!.certificate.facts.fingerprint
+  if (keysOf(issued).length === 1 && !isMember) return issued[0]!.certificate
   if (issued.length > 0)
-    throw new MupibError('usage', `${named} has several certificates`, {
+    throw new MupibError('usage', `${named} has had several keys`, {
       hint: `name one by its ${isMember ? 'fingerprint or ' : ''}file: ${issued.map(({ file }) => file).join(', ')}`,
     })
   const { certificates } = memberNamed(home, named)
-  const newest = certificates.at(-1)!.facts
+  const newest = certificates.at(-1)!
   // revoking any certificate revokes the key
-  if (certificates.every(({ facts }) => bytesEqual(facts.publicKey, newest.publicKey))) return newest.fingerprint
+  if (certificates.every(({ facts }) => bytesEqual(facts.publicKey, newest.facts.publicKey))) return newest
   const shown = certificates.map(({ facts }) => `${facts.fingerprint} (from ${isoTime(facts.notBefore)})`).join(', ')
   throw new MupibError('usage', `${named} has had several keys`, {
     hint: `name one by its fingerprint: ${shown}`,
@@ -182,6 +195,19 @@ export async function end(
   return { name, role, ...decided(decision) }
 }
 
+/** Throws `certificate_dead` if one of the certificates of a key is revoked, or about to be. */
+function checkUnrevoked(home: AuthorityHome, ofKey: readonly Certificate[]): void {
+  if (ofKey.length === 0) return
+  const pending = readPending(home, 'revocation')?.signed.record
+  const revoked = new Set([...revokedCertificates(home), pending?.kind === 'revocation' && pending.certificate])
+  if (!ofKey.some(({ facts }) => revoked.has(facts.fingerprint))) return
+  const { name, role } = ofKey[0]!
+  const admit = role === 'bank' || role === 'auditor' ? ', then admit NEW/certificate.pem' : ''
+  throw new MupibError('certificate_dead', `the key of ${name} was revoked: a renewal would bring it back to life`, {
+    hint: `give it a new key: mupib authority issue ${name} --role ${role} --out NEW${admit}`,
+  })
+}
+
 export interface RenewOptions {
   readonly days: number
   readonly out?: string
@@ -208,12 +234,10 @@ export async function renew(
   const home = openAuthorityHome(asking)
   const { role, tokenValue, certificates } = memberNamed(home, name)
   const earlier = certificates.at(-1)!
-  const revoked = new Set(revokedCertificates(home))
-  const isOfKey = ({ facts }: Certificate): boolean => bytesEqual(facts.publicKey, earlier.facts.publicKey)
-  if (certificates.some(certificate => isOfKey(certificate) && revoked.has(certificate.facts.fingerprint)))
-    throw new MupibError('certificate_dead', `the key of ${name} was revoked: a renewal would bring it back to life`, {
-      hint: `give it a new key: mupib authority issue ${name} --role ${role} --out NEW, then admit NEW/certificate.pem`,
-    })
+  checkUnrevoked(
+    home,
+    certificates.filter(({ facts }) => bytesEqual(facts.publicKey, earlier.facts.publicKey)),
+  )
   if (options.out !== undefined && !statOf(dirname(options.out))?.isDirectory())
     throw new MupibError('usage', `there is no folder ${dirname(options.out)}`, {
       hint: 'name another file with --out',
@@ -282,6 +306,10 @@ export async function issue(
   const key = publicKey === undefined ? signingKeyFromSeed(seed).publicKey : parsePublicKey(publicKey, '--public-key')
   const now = Date.now()
   const kept = keptRoles.find(candidate => candidate === role)
+  if (kept) {
+    checkOwner(home, kept, name, key)
+    checkUnrevoked(home, issuedFor(home, kept, name, key))
+  }
   const replaced = kept ? replacedBy(home, kept, name, key) : []
   const certificate = await issueCertificate({
     issuer: home.root,
@@ -298,9 +326,10 @@ export async function issue(
   if (publicKey === undefined) writeKeyFile(keyFile, seed)
   writeAtomic(certificateFile, certificateToPem(certificate))
   const { fingerprint } = certificate.facts
-  const valid = replaced
-    .filter(earlier => earlier.certificate.facts.notAfter > now)
-    .map(({ file }) => `mupib authority revoke ${file} --reason "key replaced"`)
+  const alive = replaced.filter(earlier => earlier.certificate.facts.notAfter > now)
+  // one revocation ends all certificates of a key
+  const oneOfEach = new Map(alive.map(earlier => [keysOf([earlier])[0], earlier.file]))
+  const valid = [...oneOfEach.values()].map(file => `mupib authority revoke ${file} --reason "key replaced"`)
   return {
     name,
     role,

@@ -48,7 +48,7 @@ export function addAuthorityCommands(program: Command): void {
 function addRevoke(authority: Command): void {
   withExamples(
     placed(authority.command('revoke <certificate>'))
-      .description('revoke a certificate, named by its PEM file, its party, or the fingerprint of a member')
+      .description('revoke a key, named by a PEM file, its party, or the fingerprint of a member')
       .requiredOption('--reason <text>', 'why, in words; it stands on the ledger')
       .action(async (certificate: string, options: PlaceOptions & { reason: string }, command: Command) => {
         const output = outputOf(command)

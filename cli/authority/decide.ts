@@ -125,7 +125,7 @@ async function finishLeft(
   if (!answer && head.number >= record.number && head.digest !== digest) {
     // submitting it now would only prove that the authority signed two records under one number
     progress(`${record.kind} ${record.number} was decided otherwise: this one is dropped`)
-    dropPending(home, record.kind)
+    dropPending(home, left)
     return undefined
   }
   try {
@@ -141,7 +141,7 @@ function keepDecision(home: AuthorityHome, kept: KeptRecord, answer: VerifiedAns
   const { record, digest } = kept.signed
   const { refusal } = answer.verdict
   if (refusal !== undefined) {
-    dropPending(home, record.kind)
+    dropPending(home, kept)
     throw new MupibError(
       refusal,
       `the ledger refused ${record.kind} ${record.number}: ${refusal.replaceAll('_', ' ')}`,

@@ -10,7 +10,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type Membership, type Revocation, type SignedRecord, verifyRecord } from '../../proto/records.ts'
 import { FieldReader } from '../shared/config.ts'
-import { readJson, removeFile, statOf, writeAtomic } from '../shared/files.ts'
+import { readJson, removeFile, statOf, syncPath, writeAtomic } from '../shared/files.ts'
 import { toJson } from '../shared/output.ts'
 import type { AuthorityHome } from './home.ts'
 
@@ -62,6 +62,7 @@ export function keepPending(home: AuthorityHome, record: KeptRecord): void {
   try {
     // unlike a rename, a link never replaces another command's record
     linkSync(draft, file)
+    syncPath(home.folder)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
     throw new MupibError('already_running', 'another command of the authority is at work', { hint: 'repeat it then' })
@@ -70,15 +71,15 @@ export function keepPending(home: AuthorityHome, record: KeptRecord): void {
   }
   // another command may have begun and ended since this one asked the ledger for the next number
   if (statOf(join(decidedFolder(home), `${kind}-${number}.json`)) === undefined) return
-  dropPending(home, kind)
+  dropPending(home, record)
   throw new MupibError('already_running', `another command of the authority has just decided ${kind} ${number}`, {
     hint: 'repeat this one',
   })
 }
 
-/** Drops a record that will never be decided. */
-export function dropPending(home: AuthorityHome, kind: AuthorityRecord['kind']): void {
-  removeFile(pendingFile(home, kind))
+/** Drops a record that waits no longer. Another command may have finished it and stored its own, which stays. */
+export function dropPending(home: AuthorityHome, { signed: { record, digest } }: KeptRecord): void {
+  if (readPending(home, record.kind)?.signed.digest === digest) removeFile(pendingFile(home, record.kind))
 }
 
 /** Moves a decided record to the register, with its proof. Returns the proof's file. */
@@ -88,7 +89,7 @@ export function keepDecided(home: AuthorityHome, record: KeptRecord, proof: stri
   mkdirSync(decidedFolder(home), { recursive: true, mode: 0o700 })
   writeAtomic(`${base}.proof.json`, proof)
   writeAtomic(`${base}.json`, content(record))
-  dropPending(home, kind)
+  dropPending(home, record)
   return `${base}.proof.json`
 }
 

@@ -1,9 +1,9 @@
 // The certificates that this authority issued to users and vendors. A name belongs to one person for good. The
 // certificate for a new key says which keys it replaces, so that auditors carry on the person's trust, and banks the
 // person's money.
-import { mkdirSync, readdirSync } from 'node:fs'
-import { join } from 'node:path'
-import { toHex } from '../../proto/bytes.ts'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
@@ -50,9 +50,32 @@ export const keysOf = (replaced: readonly Issued[]): string[] => [
   ...new Set(replaced.map(({ certificate }) => toHex(certificate.facts.publicKey))),
 ]
 
+/** Names the person whose key this is. */
+const ownerFile = ({ folder }: Pick<AuthorityHome, 'folder'>, key: Uint8Array): string =>
+  join(folder, 'keys', toHex(key))
+
+/**
+ * Throws `conflict` if a key is somebody else's. Whoever got a certificate for it could have it replaced, and so take
+ * over that person's money and end their trust.
+ */
+export function checkOwner(home: AuthorityHome, role: KeptRole, name: string, key: Uint8Array): void {
+  const file = ownerFile(home, key)
+  const owner = statOf(file) && readFileSync(file, 'utf8').trim()
+  if (owner && owner !== `${role} ${name}`)
+    throw new MupibError('conflict', `this is the key of the ${owner}`, { field: 'publicKey' })
+}
+
+/** Returns a person's certificates for one key. */
+export const issuedFor = (home: AuthorityHome, role: KeptRole, name: string, key: Uint8Array): Certificate[] =>
+  issuedTo(home, role, name).flatMap(({ certificate }) =>
+    bytesEqual(certificate.facts.publicKey, key) ? [certificate] : [],
+  )
+
 /** Stores a certificate before it is handed out. */
 export function keepIssued(home: Pick<AuthorityHome, 'folder'>, role: KeptRole, certificate: Certificate): void {
   const folder = folderOf(home, role, certificate.name)
-  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  const owner = ownerFile(home, certificate.facts.publicKey)
+  for (const made of [folder, dirname(owner)]) mkdirSync(made, { recursive: true, mode: 0o700 })
+  writeAtomic(owner, `${role} ${certificate.name}\n`)
   writeAtomic(join(folder, `${certificate.facts.fingerprint.slice(0, 16)}.pem`), certificateToPem(certificate))
 }
