@@ -22,7 +22,8 @@ import { statementFromJson } from './shared/authorization.ts'
 import { signedCall } from './shared/http.ts'
 import { CertificateChecks, type Identity } from './shared/identity.ts'
 import { type PresentedPayment, paymentDigest, returnTo, userPaymentToJson } from './shared/payment.ts'
-import { decideBlock, identify, openAccount, revoke } from './testing/bank.ts'
+import { createServer } from './shared/server.ts'
+import { admit, decideBlock, identify, openAccount, revoke } from './testing/bank.ts'
 import { altered, type PaymentParts, payWith, userKey, writeHome } from './testing/homes.ts'
 import { PartyWorld } from './testing/party-world.ts'
 
@@ -368,6 +369,26 @@ describe('an auditor', () => {
     expect(await trustOf(paul)).toEqual(clean)
     const asStolen = paymentDigest(network, { ...payment, auditor: 'auditor-2' })
     expect(await kindsFound('auditor', asStolen)).toEqual(['forgery'])
+  })
+
+  it('is found out under a renewed certificate as well, once it has shown that to anybody who asks', async () => {
+    const rita = await shopper(5)
+    const payment = pay(rita, rita.tokens)
+    const renewed = await identify(world.net, 'auditor', 'auditor-2', keyOf('auditor-2'))
+    admit(world.net, renewed.certificate)
+    decideBlock(world.net.ledger, rita.key, [payment], false, renewed.certificate.facts.fingerprint, keyOf('auditor-2'))
+    await present(rita, payment)
+    await flush(rita)
+    const asStolen = paymentDigest(world.net.ledger.network, { ...payment, auditor: 'auditor-2' })
+    expect(await kindsFound('auditor', asStolen)).toEqual([])
+    const address = world.urlOf('auditor-2')
+    const server = createServer({ identity: renewed, checks: new CertificateChecks(renewed.roots) })
+    await world.serve(
+      'auditor-2',
+      server.get('/members', { config: { access: ['auditor'] } }, async () => ({})),
+    )
+    expect(await kindsFound('auditor', asStolen)).toEqual(['forgery'])
+    world.address('auditor-2', address)
   })
 
   it('that frames a user with another’s tokens has the whole block refused', async () => {

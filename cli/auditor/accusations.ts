@@ -13,7 +13,8 @@ import { createFinding } from '../evidence/verify.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { signedCall } from '../shared/http.ts'
-import type { CertificateChecks } from '../shared/identity.ts'
+import { CertificateChecks } from '../shared/identity.ts'
+import type { Member } from '../shared/members.ts'
 import { toJson } from '../shared/output.ts'
 import { type PresentedPayment, paymentDigest } from '../shared/payment.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -40,7 +41,12 @@ interface Made {
 const none: Made = { evidence: [], isComplete: true }
 const owed: Made = { evidence: [], isComplete: false }
 
-/** Milliseconds that another auditor has to show a payment. */
+const together = (parts: readonly Made[]): Made => ({
+  evidence: parts.flatMap(({ evidence }) => evidence),
+  isComplete: parts.every(({ isComplete }) => isComplete),
+})
+
+/** Milliseconds that another member has to answer. */
 const askMs = 5_000
 
 /** Reads payments from `GET /payloads/DIGEST` and from findings. Throws `bad_input`, `malformed`, `bad_certificate`. */
@@ -126,8 +132,15 @@ export class Accusations {
     const spent = await this.#doubleSpendings({ payload, user: String(user), kept, tokens, prove, silent })
     const { payment } = kept
     const certificates = [kept.certificate]
-    const unpublished = firstOfEach(tokens, token => (isBanksFault(token) ? token.bank : undefined)).flatMap(token =>
-      this.#prove({ kind: 'bank_unpublished', payment, proof: prove(token) }, certificates),
+    const unpublished = await Promise.all(
+      firstOfEach(tokens, token => (isBanksFault(token) ? token.bank : undefined)).map(token =>
+        this.#against(
+          tokens[token]!.bank,
+          { kind: 'bank_unpublished', payment, proof: prove(token) },
+          silent,
+          certificates,
+        ),
+      ),
     )
     const authorization = store.payments.authorization(payload)
     const late = tokens.findIndex(({ reason }) => reason === 'expired')
@@ -135,34 +148,37 @@ export class Accusations {
       authorization && late >= 0
         ? this.#prove({ kind: 'expired_in_queue', authorization, payment, proof: prove(late) }, certificates)
         : []
-    const unsigned = await this.#unsignedUses(tokens)
-    return {
-      evidence: [...spent.evidence, ...unpublished, ...expired, ...unsigned.evidence],
-      isComplete: spent.isComplete && unsigned.isComplete,
-    }
+    return together([spent, ...unpublished, { ...none, evidence: expired }, await this.#unsignedUses(tokens, silent)])
   }
 
   /**
    * Another auditor had used tokens of this payment without their holder's signature; its certified block proves it.
    */
-  async #unsignedUses(tokens: readonly TokenVerdict[]): Promise<Made> {
-    const evidence: string[] = []
-    let isComplete = true
+  async #unsignedUses(tokens: readonly TokenVerdict[], silent: Set<string>): Promise<Made> {
+    const made: Made[] = []
     for (const place of firstOfEach(tokens, ({ reason, firstUse }) =>
       reason === 'first_use_unsigned' ? firstUse!.payload : undefined,
     )) {
       const { record, transaction } = tokens[place]!.firstUse!
       const block = await this.#client.lookUp(record)
-      if (block)
-        evidence.push(
-          ...this.#prove(
-            { kind: 'forgery', proof: createProof(block.answer, this.#context.home.network, { transaction }) },
-            [],
-          ),
-        )
-      else isComplete = false
+      const proof = block && createProof(block.answer, this.#context.home.network, { transaction })
+      made.push(proof ? await this.#against(block.verdict.signer, { kind: 'forgery', proof }, silent) : owed)
     }
-    return { evidence, isComplete }
+    return together(made)
+  }
+
+  /** Makes evidence against a member. Neither genesis nor the ledger has a later certificate, so the member has to show it. */
+  async #against(signer: Digest, claim: Claim, silent: Set<string>, more: readonly Uint8Array[] = []): Promise<Made> {
+    const { home } = this.#context
+    const member = home.members.ofCertificate(signer)
+    if (home.genesis.members.some(({ certificate }) => certificate.fingerprint === signer))
+      return { ...none, evidence: this.#prove(claim, more) }
+    // a member shows its certificate with any reply to a caller that does not know it
+    const checks = this.#checks.seen(signer) ? this.#checks : new CertificateChecks(home.roots)
+    if (member && !checks.seen(signer))
+      await this.#ask(member, '/members?membership=0&revocation=0', silent, { checks })
+    const certificate = checks.seen(signer)
+    return certificate ? { ...none, evidence: this.#prove(claim, [certificate.der, ...more]) } : owed
   }
 
   /** Makes one piece of evidence for each other payment that had consumed tokens of this one. */
@@ -209,19 +225,32 @@ export class Accusations {
     return undefined
   }
 
-  /** Asks another auditor for a payment. One that does not answer is not asked again for this listing. */
-  async #shownBy(auditor: string | undefined, payload: Digest, silent: Set<string>): Promise<Material | undefined> {
+  /** Asks another auditor for a payment. */
+  async #shownBy(name: string | undefined, payload: Digest, silent: Set<string>): Promise<Material | undefined> {
+    if (name === undefined) return undefined
+    const { network } = this.#context.home
+    const read = (reply: unknown): Material => materialOf(reply, network)
+    const shown = await this.#ask({ name, role: 'auditor' }, `/payloads/${payload}`, silent, { read })
+    return shown && paymentDigest(network, shown.payment) === payload ? shown : undefined
+  }
+
+  /** Asks another member. One that does not answer is not asked again for this listing. */
+  async #ask<T>(
+    { name, role }: Pick<Member, 'name' | 'role'>,
+    path: string,
+    silent: Set<string>,
+    { read, checks = this.#checks }: { readonly read?: (reply: unknown) => T; readonly checks?: CertificateChecks },
+  ): Promise<T | undefined> {
     const { home } = this.#context
-    if (auditor === undefined || auditor === home.name || silent.has(auditor)) return undefined
+    if (name === home.name || silent.has(name)) return undefined
     try {
-      const caller = { identity: identityOf(home), checks: this.#checks, limitMs: askMs }
-      const peer = serviceNamed(home.servicesFile, auditor, 'auditor')
-      const shown = materialOf(await signedCall(caller, peer, 'GET', `/payloads/${payload}`), home.network)
-      return paymentDigest(home.network, shown.payment) === payload ? shown : undefined
+      const caller = { identity: identityOf(home), checks, limitMs: askMs }
+      const reply = await signedCall(caller, serviceNamed(home.servicesFile, name, role), 'GET', path)
+      return read?.(reply)
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
-      if (error.code !== 'not_found') silent.add(auditor)
-      this.#context.log({ kind: 'payment_not_shown', auditor, payload, code: error.code })
+      if (error.code !== 'not_found') silent.add(name)
+      this.#context.log({ kind: 'not_shown', by: name, path, code: error.code })
       return undefined
     }
   }

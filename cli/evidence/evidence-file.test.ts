@@ -98,6 +98,7 @@ describe('evidence', () => {
     }
     const server = createServer({ identity: scene.auditor, checks: new CertificateChecks(scene.auditor.roots) })
     server.get('/evidence', { config: { access: 'anyone' } }, async () => [
+      null,
       { id: 'x', ...votes },
       { id: 'y', ...reuse },
     ])

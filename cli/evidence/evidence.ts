@@ -77,6 +77,9 @@ function weigh(file: object, genesis: Genesis): Piece[] {
   }
 }
 
+/** Pieces of one validator or auditor that are examined. */
+const findingsMax = 4_096
+
 /** Returns what the reachable validators have kept. Throws `unreachable` if there are none. */
 async function keptByValidators(asked: Asked, network: Digest): Promise<object[]> {
   const answers = await Promise.allSettled(
@@ -85,11 +88,10 @@ async function keptByValidators(asked: Asked, network: Digest): Promise<object[]
   const lists = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
   const failed = answers.find(answer => answer.status === 'rejected')
   if (lists.length === 0 && failed) throw failed.reason
-  return lists.flat().map(kept => fileOf(network, kept))
+  // any of them may lie
+  const kept = lists.flatMap(list => (Array.isArray(list) ? list.slice(0, findingsMax) : []))
+  return kept.map(piece => fileOf(network, Object(piece)))
 }
-
-/** Findings of one auditor that are examined. */
-const findingsMax = 4_096
 
 /** Returns the homes of the auditors in a network's directory, or the one in this directory. */
 export function auditorHomes(dir: string, genesis: Genesis): PartyHome[] {

@@ -99,12 +99,14 @@ export const isSameParty = (one: Certificate, other: Certificate): boolean =>
 
 export const guiltyOf = ({ name, role, facts }: Certificate): Guilty => ({ name, role, key: toHex(facts.publicKey) })
 
-/** Returns who signed a statement. */
+/** Returns who signed a statement. Whoever names another certificate than its own in it has signed it all the same. */
 export function signerOf(verifier: Verifier, signed: SignedStatement, role: Role): Certificate {
   const { kind, network, signer }: Statement = signed.statement
   if (network !== verifier.network) fail(`the ${kind} is of another network`)
-  const party = partyOf(verifier, signer, role)
-  return verifyStatement(signed, party.facts.publicKey) ? party : fail(`${party.name} did not sign the ${kind}`)
+  const named = verifier.certificates.get(signer)
+  for (const party of new Set([named, ...verifier.certificates.values()]))
+    if (party?.role === role && verifyStatement(signed, party.facts.publicKey)) return party
+  return fail(`${partyOf(verifier, signer, role).name} did not sign the ${kind}`)
 }
 
 /** The certified answer to one payment in an auditor's block. */

@@ -67,6 +67,12 @@ describe('vendors', () => {
     refuse(sold(scene.present(kiosk, payment, { network: digestOfName('elsewhere') })), /another network/)
   })
 
+  it('that name another certificate than their own are found by their key', () => {
+    const payment = scene.pay(scene.issue(1))
+    const [first, second] = [1, 2].map(time => scene.present(scene.kiosk, payment, { time, signer: 'ab'.repeat(32) }))
+    expect(judge({ kind: 'double_selling', presentations: [first!, second!] })).toEqual(as('kiosk', 'vendor'))
+  })
+
   it('that no root certified are nobody', async () => {
     const [key, validity] = [keyOf('false root'), { notBefore: start, notAfter: start + 1e11 }]
     const issuer = await createRootCertificate({ name: 'authority', key, ...validity })

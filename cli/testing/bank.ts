@@ -73,16 +73,16 @@ export function decideBlock(
   payments: readonly HolderPayment[],
   pending = false,
   signer = ledger.genesis.members.find(({ role }) => role === 'auditor')!.certificate.fingerprint,
+  key = keyOf(ledger.genesis.members.find(({ certificate }) => certificate.fingerprint === signer)?.name ?? 'auditor'),
 ): Uint8Array {
-  const { genesis, network } = ledger
-  const member = genesis.members.find(({ certificate }) => certificate.fingerprint === signer)
+  const { network } = ledger
   const head = ledger.head('tokenBlock', signer, user.publicKey)
   const { groups, transactions } = layOutTokens(payments)
   const terms = head.number === 0 ? ({ w0: 100, model: 'neutral', rounding: 'floor' } as const) : undefined
   const heading = { network, signer, number: head.number + 1, previous: head.digest }
   const record = signRecord(
     { kind: 'tokenBlock', ...heading, user: user.publicKey, pending, terms, groups, transactions },
-    keyOf(member?.name ?? 'auditor'),
+    key,
   )
   return encodeRecordAnswer(ledger.answers.get(ledger.take(record.bytes))!)
 }
