@@ -36,7 +36,7 @@ import { Issuing, tokensOf } from './issuing.ts'
 import { collectDebts } from './lost-tokens.ts'
 import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
-import { checkRecovered, recoverIssued } from './recovery.ts'
+import { beginStart, recoverIssued } from './recovery.ts'
 import { type Redeemed, type Redeemer, Redemptions } from './redemption.ts'
 import { type ReputationEvidence, Reputations } from './reputation.ts'
 import type { Reputation } from './reputation-store.ts'
@@ -173,7 +173,7 @@ export class Bank {
       const sequences = await context.records.sequences(bankSequences)
       bank = new Bank(context, { client, book, follower }, sequences, options)
       await context.write([context.accounts.putStart(bank.#startedAt)])
-      if (!recover) await checkRecovered(context)
+      await beginStart(context, recover)
       await bank.#records.resume(recover)
       if (recover) await recoverIssued(context, client, bank.#returns)
       bank.#records.submitOpen('publication', bank.#publishUpTo)
@@ -181,6 +181,7 @@ export class Bank {
       await bank.#issuing.resume(recover)
       await bank.#channels.resume(recover)
       await context.books.run(() => collectDebts(context))
+      if (recover) await context.write([context.tokens.putRecovering(false)])
       await bank.expireDue(Date.now())
       await bank.#expiry.arm()
       return bank

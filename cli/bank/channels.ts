@@ -13,7 +13,7 @@ import {
 } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { createAmount } from '../../proto/money.ts'
+import { createAmount, zeroAmount } from '../../proto/money.ts'
 import {
   ChannelBook,
   type ChannelChange,
@@ -33,7 +33,7 @@ import {
 import { timerMsUntil } from '../shared/timers.ts'
 import { escrowEvent, type Posted, settleEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
-import { askAgainAt, checkOpening, type OpeningRequest } from './channel-rules.ts'
+import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { fundsError, noAccountError } from './errors.ts'
 import { checkReputation } from './reputation-store.ts'
@@ -105,7 +105,7 @@ export class Channels implements ChannelOwner {
     const file = signedFile(channel, terms, signatures, terms.openBy)
     const draft = this.#context.draft()
     const escrow = channelEscrow(terms)
-    const posted = postEscrow(draft, channel, terms)
+    const posted = postEscrow(draft, channel, terms, escrow)
     if (!('entry' in posted)) throw fundsError(posted.balance, escrow)
     draft.add(...channels.putFile(file, undefined))
     // BE1: the signature is in the file, and nobody sees it before this is on disk
@@ -132,7 +132,10 @@ export class Channels implements ChannelOwner {
    * key, can have signed it.
    */
   takeUp(channel: Digest, { terms, signatures }: SignedOpening): ChannelFile | undefined {
-    if (!verifyChannel(channel, 'bank', this.#context.home.key.publicKey, signatures.bank)) return undefined
+    const { members, name } = this.#context.home
+    if (members.bankOf(terms.bank)?.name !== name) return undefined
+    // it may have had another key then
+    if (!verifyChannel(channel, 'bank', members.certificate(terms.bank)!.publicKey, signatures.bank)) return undefined
     if (this.#isRecovered) return signedFile(channel, terms, signatures, terms.openBy)
     throw new MupibError('store_behind', `this bank signed channel ${channel}, which this store does not know`, {
       hint: 'bring back the newest copy of the store; or, if there is none, "mupib bank serve --recover"',
@@ -172,30 +175,37 @@ export class Channels implements ChannelOwner {
     const draft = this.#context.draft()
     draft.add(...operations)
     for (const { before, file, payout } of changes) {
-      const isBacked = before ? !this.#context.channels.isUnbacked(file.channel) : this.#takeEscrow(draft, file)
-      if (payout && isBacked) this.#pay(draft, file, payout)
+      if (!before) this.#takeLost(draft, file)
+      else if (this.#context.channels.isUnbacked(file.channel)) this.#back(draft, file)
+      else if (payout) this.#pay(draft, file, payout)
       if (file.status?.contestedAt !== undefined) this.#contested(draft, file)
     }
     await this.#context.write(draft.operations)
     if (changes.length > 0) await this.#arm()
   }
 
-  /**
-   * Takes the escrow of a channel signed by a lost store. Returns false if the books lack the client's money or
-   * account.
-   */
-  #takeEscrow(draft: BooksDraft, { channel, terms }: ChannelFile): boolean {
-    const { channels, log } = this.#context
-    const isBacked = this.#postLost(draft, channel, terms)
-    if (!isBacked) draft.add(channels.putUnbacked(channel))
-    log({ kind: 'channel_recovered', channel, escrow: channelEscrow(terms), isBacked })
-    return isBacked
+  /** Books a channel that a lost store had signed. */
+  #takeLost(draft: BooksDraft, file: ChannelFile): void {
+    const { channel, terms } = file
+    draft.add(this.#context.channels.putUnbacked(channel))
+    const isBacked = this.#back(draft, file)
+    this.#context.log({ kind: 'channel_recovered', channel, escrow: channelEscrow(terms), isBacked })
   }
 
-  /** Moves the money. Returns false unless both parties have accounts and the client has enough. */
-  #postLost(draft: BooksDraft, channel: Digest, terms: ChannelTerms): boolean {
-    const hasVendor = this.#context.accounts.account(toHex(terms.vendor)) !== undefined
-    return hasVendor && 'entry' in postEscrow(draft, channel, terms)
+  /**
+   * Takes the money of a lost store's channel, and pays out what is due. Returns false unless both parties have accounts
+   * and the client has enough.
+   */
+  #back(draft: BooksDraft, file: ChannelFile): boolean {
+    const { channel, terms } = file
+    const [payout, amount] = [payoutOf(file), neededFor(file)]
+    if (amount > 0n) {
+      if (!this.#context.accounts.account(toHex(terms.vendor))) return false
+      if (!('entry' in postEscrow(draft, channel, terms, amount))) return false
+      if (payout) this.#pay(draft, file, { ...payout, returned: zeroAmount })
+    }
+    draft.add(this.#context.channels.dropUnbacked(channel))
+    return true
   }
 
   /** Takes the escrow of a lost store's channels, as far as the books now have the money, and pays out what is due. */
@@ -205,13 +215,7 @@ export class Channels implements ChannelOwner {
     if (lost.length === 0) return
     await this.#context.books.run(async () => {
       const draft = this.#context.draft()
-      for (const channel of lost) {
-        const file = channels.file(channel)!
-        if (!channels.isUnbacked(channel) || !this.#postLost(draft, channel, file.terms)) continue
-        draft.add(channels.dropUnbacked(channel))
-        const payout = payoutOf(file)
-        if (payout) this.#pay(draft, file, payout)
-      }
+      for (const channel of lost) if (channels.isUnbacked(channel)) this.#back(draft, channels.file(channel)!)
       await this.#context.write(draft.operations)
     })
   }
@@ -280,7 +284,7 @@ export class Channels implements ChannelOwner {
 }
 
 /** Moves a client's money into escrow for a channel. Happens once, because the reference is the channel. */
-function postEscrow(draft: BooksDraft, channel: Digest, terms: ChannelTerms): Posted {
-  const occasion = { reference: channel, time: Date.now(), amount: createAmount(channelEscrow(terms)) }
+function postEscrow(draft: BooksDraft, channel: Digest, terms: ChannelTerms, amount: bigint): Posted {
+  const occasion = { reference: channel, time: Date.now(), amount: createAmount(amount) }
   return draft.post(escrowEvent(occasion, toHex(terms.client)))
 }

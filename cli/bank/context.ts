@@ -4,7 +4,6 @@
 import { createSignatureCheck } from '../../node/checked-signatures.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { toHex } from '../../proto/bytes.ts'
-import { channelEscrow } from '../../proto/channel/terms.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecordAnswer } from '../../proto/wire/codec.ts'
@@ -16,6 +15,7 @@ import { Turn } from '../shared/turn.ts'
 import { AccountStore } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import { BooksDraft } from './books-draft.ts'
+import { neededFor } from './channel-rules.ts'
 import { fundsError } from './errors.ts'
 import type { BankHome } from './home.ts'
 import { ReputationStore } from './reputation-store.ts'
@@ -79,11 +79,8 @@ export class Context {
   async checkUnpledged(account: AccountId, amount: bigint): Promise<void> {
     const { accounts, channels } = this
     if (!channels.isRecovered()) return
-    const lost = (await channels.unbacked()).map(channel => channels.file(channel)!.terms)
-    const pledged = lost.reduce(
-      (sum, terms) => (toHex(terms.client) === account ? sum + channelEscrow(terms) : sum),
-      0n,
-    )
+    const lost = (await channels.unbacked()).map(channel => channels.file(channel)!)
+    const pledged = lost.reduce((sum, file) => (toHex(file.terms.client) === account ? sum + neededFor(file) : sum), 0n)
     const balance = accounts.balanceOf(account) ?? 0n
     if (pledged > 0n && balance < pledged + amount) throw fundsError(balance, pledged + amount)
   }

@@ -1,5 +1,8 @@
 // A bank's config.json, in addition to what all parties have: {"lifetime": {"payByMs", "settlementMs"},
-// "redemptionMs", "policy": {"auditor", "minimumBlockSize"}}.
+// "redemptionMs", "formerKeys", "policy": {"auditor", "minimumBlockSize"}}.
+import { resolve } from 'node:path'
+import { readIdentity } from '../../node/config.ts'
+import type { SigningKey } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { type ActorHome, openActorHome } from '../shared/actor-home.ts'
 import type { FieldReader } from '../shared/config.ts'
@@ -13,6 +16,8 @@ export interface BankSettings {
   readonly lifetime: TokenLifetime
   /** Time from the expiry of tokens until unspent ones are booked as expired, in milliseconds. */
   readonly redemptionMs: number
+  /** Keys that the bank had before. Only with them can a recovery find out who holds the tokens that they signed. */
+  readonly formerKeys: readonly SigningKey[]
   /** The auditor whose trust a user needs in order to get tokens. If absent, anybody with an account gets some. */
   readonly policy: { readonly auditor: string; readonly minimumBlockSize: number } | undefined
 }
@@ -31,7 +36,7 @@ function readPolicy(config: FieldReader): BankSettings['policy'] {
 
 /** Opens a bank's home. Throws `bad_config`, `bad_genesis`, `bad_key`, `permission`. */
 export function openBankHome(dir: string): BankHome {
-  return openActorHome(dir, 'bank', (config, { genesis }) => {
+  return openActorHome(dir, 'bank', (config, { genesis, dir: folder }) => {
     const { settlementMs } = genesis.timing
     const fields = config.object('lifetime')
     const lifetime = {
@@ -44,8 +49,10 @@ export function openBankHome(dir: string): BankHome {
       ),
     }
     fields.end()
+    const files = config.has('formerKeys') ? config.texts('formerKeys', limits.replacedKeys, 'a list of key files') : []
     return {
       lifetime,
+      formerKeys: files.map(file => readIdentity(resolve(folder, file)).key),
       redemptionMs: config.integer('redemptionMs', 0, tenYearsMs, defaultRedemptionMs),
       policy: readPolicy(config),
     }

@@ -57,47 +57,61 @@ function findShares(
 }
 
 /**
- * Assigns lost tokens to those of these accounts that hold them, as orders still to be paid. Call it only in a turn
- * of `books`.
+ * Assigns lost tokens to the accounts that hold them, as orders still to be paid. With `opened`, looks only into
+ * publications in which that new account has a share. Call it only in a turn of `books`.
  */
-export async function claimLostTokens(context: Context, accounts: readonly AccountId[]): Promise<void> {
+export async function claimLostTokens(context: Context, opened?: AccountId): Promise<void> {
   const { tokens, home } = context
+  const unclaimed = await tokens.unclaimed()
+  const all = unclaimed.length === 0 ? [] : (await context.accounts.accounts()).map(({ key }) => key)
   // a store that was empty knows nobody yet
-  if (accounts.length === 0) return
-  for (const publication of await tokens.unclaimed()) {
-    const issued = tokens.publication(publication)!
-    const found = findShares(issued, accounts, home.key)
-    if (found.length === 0) {
-      // nobody can spend them any more; but who is owed for some that came back has to pay for them first
-      const isOwed = [...(await tokens.debts()).values()].some(debt => debt < 0n)
-      if (issued.record.record.expiry < Date.now() && !isOwed) await context.write([tokens.dropUnclaimed(publication)])
-      continue
-    }
-    const { value, hashes } = issued.record.record
-    const debts = await tokens.debts()
-    const open = await tokens.openOrders()
-    const draft = context.draft()
-    const claimed = found.map(share => {
-      const account = toHex(share.holder)
-      const amount = value * BigInt(share.count)
-      // the copy may have the order as paid but unpublished
-      const at = open.findIndex(order => order.count === share.count && bytesEqual(order.holder, share.holder))
-      const [paid] = at < 0 ? [] : open.splice(at, 1)
-      const order = paid?.order ?? randomBytes(orderBytes).toString('hex')
-      if (paid) {
-        const occasion = { reference: `${account}/${order}`, time: Date.now(), amount: createAmount(amount) }
-        draft.mustPost(lostPriceEvent(occasion, 'tokens'))
-      } else debts.set(account, (debts.get(account) ?? 0n) + amount)
-      draft.add(...tokens.putOrder({ entry: 0, refusal: undefined, ...paid, ...share, order, amount, publication }))
-      return { ...share, order }
-    })
-    for (const [account, debt] of debts) draft.add(tokens.putDebt(account, debt))
-    const shares = [...issued.shares, ...claimed].sort((a, b) => a.start - b.start)
-    draft.add(tokens.putPublication({ ...issued, shares }))
-    if (shares.reduce((sum, { count }) => sum + count, 0) === hashes.length / 32)
-      draft.add(tokens.dropUnclaimed(publication))
-    await context.write(draft.operations)
+  if (all.length === 0) return
+  for (const publication of unclaimed) {
+    const { publicKey } = home.members.certificate(tokens.tokenUse(publication)!.bank)!
+    const key = [home.key, ...home.own.formerKeys].find(own => bytesEqual(own.publicKey, publicKey))
+    if (!key) continue
+    if (opened !== undefined && !(await claimShares(context, publication, [opened], key))) continue
+    // the search skips tokens after those of a stranger, so each share that is found may uncover the next
+    while (await claimShares(context, publication, all, key));
   }
+}
+
+/** Returns whether any of these accounts holds unassigned tokens of a publication. */
+async function claimShares(
+  context: Context,
+  publication: number,
+  accounts: readonly AccountId[],
+  key: SigningKey,
+): Promise<boolean> {
+  const { tokens } = context
+  const issued = tokens.publication(publication)!
+  const found = findShares(issued, accounts, key)
+  if (found.length === 0) return false
+  const { value, hashes } = issued.record.record
+  const debts = await tokens.debts()
+  const open = await tokens.openOrders()
+  const draft = context.draft()
+  const claimed = found.map(share => {
+    const account = toHex(share.holder)
+    const amount = value * BigInt(share.count)
+    // the copy may have the order as paid but unpublished
+    const at = open.findIndex(order => order.count === share.count && bytesEqual(order.holder, share.holder))
+    const [paid] = at < 0 ? [] : open.splice(at, 1)
+    const order = paid?.order ?? randomBytes(orderBytes).toString('hex')
+    if (paid) {
+      const occasion = { reference: `${account}/${order}`, time: Date.now(), amount: createAmount(amount) }
+      draft.mustPost(lostPriceEvent(occasion, 'tokens'))
+    } else debts.set(account, (debts.get(account) ?? 0n) + amount)
+    draft.add(...tokens.putOrder({ entry: 0, refusal: undefined, ...paid, ...share, order, amount, publication }))
+    return { ...share, order }
+  })
+  for (const [account, debt] of debts) draft.add(tokens.putDebt(account, debt))
+  const shares = [...issued.shares, ...claimed].sort((a, b) => a.start - b.start)
+  draft.add(tokens.putPublication({ ...issued, shares }))
+  if (shares.reduce((sum, { count }) => sum + count, 0) === hashes.length / 32)
+    draft.add(tokens.dropUnclaimed(publication))
+  await context.write(draft.operations)
+  return true
 }
 
 /**

@@ -34,7 +34,7 @@ export async function openAccount(context: Context, certificate: Certificate): P
       accounts.putAccount({ key, name, role, certificate: new Uint8Array(der), openedAt: Date.now() }),
     )
     context.log({ kind: 'account_opened', account: key, name, role })
-    await claimLostTokens(context, [key])
+    await claimLostTokens(context, key)
   }
   // not for a certificate that was replaced itself
   if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
@@ -49,7 +49,8 @@ async function moveMoney(context: Context, earlier: readonly AccountId[], to: Ac
   const reference = `after entry ${accounts.lastEntry()}`
   let debt = debts.get(to) ?? 0n
   for (const from of earlier) {
-    if (accounts.account(from)?.role !== accounts.account(to)!.role) continue
+    const [old, { role, name }] = [accounts.account(from), accounts.account(to)!]
+    if (old?.role !== role || old.name !== name) continue
     const balance = draft.balanceOf(from)
     if (balance > 0n)
       draft.mustPost(moveEvent({ reference, time: Date.now(), amount: createAmount(balance) }, from, to))

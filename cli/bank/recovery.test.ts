@@ -2,16 +2,14 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
-import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
 import { signRecord, unnumbered } from '../../proto/records.ts'
 import { createTestChannel, type TestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { signPayload } from '../../proto/token.ts'
 import { paymentDigest, returnTo } from '../shared/payment.ts'
-import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import { decideBlock, openAccount } from '../testing/bank.ts'
 import { payWith, userKey, writeHome } from '../testing/homes.ts'
 import { Bank } from './bank.ts'
@@ -92,11 +90,11 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
     due: running.terms.expiry + 10_000,
   })
   // what the channel waits for buys nothing else
-  await openAccount(bank, net, 'user', 'bob', 29, bob)
+  await openAccount(bank, net, 'user', 'bob', 5, bob)
   const lacking = { code: 'insufficient_funds' }
   await expect(bank.issueFinal({ holder: bob.publicKey, count: 1 })).rejects.toMatchObject(lacking)
   // once the lost deposit is booked again, the bank pays what it owed
-  await bank.deposit(toHex(bob.publicKey), createAmount(11n), 'the rest')
+  await bank.deposit(toHex(bob.publicKey), createAmount(35n), 'the rest')
   expect([balance(alice), balance(bob), balance(shop)]).toEqual([55n, 34n, 21n])
   expect(await bank.books()).toMatchObject({ own: { escrow: 30n }, check: { holds: true } })
 
@@ -168,7 +166,9 @@ it('lets money of the lost store buy nothing twice, and keeps refunds', async ()
   // 14 tokens, although the copy knows of only 10; 5 were refunded and 2 spent
   expect([balance(dave), balance(fred)]).toEqual([0n, 3n])
   await expect(buy(dave, 1)).rejects.toMatchObject({ code: 'insufficient_funds' })
-  expect(await bank.books()).toMatchObject({ check: { faults: [expect.stringContaining('owes 4 for tokens')] } })
+  expect(await bank.books()).toMatchObject({
+    check: { faults: [expect.stringContaining('owes 4 for tokens'), expect.stringContaining('nobody has paid')] },
+  })
   await bank.deposit(toHex(dave.publicKey), createAmount(4n), 'late')
   await openAccount(bank, net, 'user', 'erin', 7, erin)
   expect([balance(dave), balance(erin)]).toEqual([0n, 0n])
@@ -180,18 +180,6 @@ it('lets money of the lost store buy nothing twice, and keeps refunds', async ()
   await giveBack(erin, tokens)
   expect(balance(erin)).toBe(7n)
   expect(await bank.books()).toMatchObject({ check: { holds: true } })
-})
-
-it('goes on from nothing that was taken up in part', async () => {
-  const number = (await bank.publications()).at(-1)!.publication
-  await bank.close()
-  const { store, network } = openBankHome(folder)
-  const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network) })
-  await database.write([{ type: 'delete', key: actorKey(actorPrefixes.publication, number) }], { sync: true })
-  await database.close()
-  await expect(open()).rejects.toMatchObject({ code: 'store_behind' })
-  await open(true)
-  expect(await bank.publications()).toHaveLength(number)
 })
 
 it('goes on from nothing but the ledger, and hears again who its customers are', async () => {

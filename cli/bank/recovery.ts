@@ -9,7 +9,6 @@ import { lostIssueEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { claimLostTokens } from './lost-tokens.ts'
 import type { Returns } from './returns.ts'
-import { bankSequences } from './store.ts'
 import { createTokenUse } from './token-use.ts'
 
 interface LostRecord<T extends Publication | Return> {
@@ -42,13 +41,7 @@ export async function recoverIssued(context: Context, client: LedgerClient, retu
   for (const lost of publications) await takeUpPublication(context, lost)
   const given = await lostRecords<Return>(context, client, 'return')
   for (const { signed, kept } of given) await returns.takeUp(signed, kept)
-  const accounts = await context.accounts.accounts()
-  await context.books.run(() =>
-    claimLostTokens(
-      context,
-      accounts.map(({ key }) => key),
-    ),
-  )
+  await context.books.run(() => claimLostTokens(context))
   if (publications.length + given.length > 0)
     context.log({ kind: 'recovered', publications: publications.length, returns: given.length })
 }
@@ -73,16 +66,13 @@ function takeUpPublication(context: Context, { signed, kept }: LostRecord<Public
 }
 
 /**
- * Throws `store_behind` if a recovery was interrupted, because what it had not restored would be lost once more
- * records follow.
+ * Notes that a recovery begins. Without one, throws `store_behind` if the last one was interrupted, because what it had
+ * not restored would be lost once more records follow.
  */
-export async function checkRecovered({ records }: Context): Promise<void> {
-  const sequences = await records.sequences(bankSequences)
-  for (const kind of bankSequences) {
-    const { number } = sequences[kind].decided
-    if (number > 0 && !records.record(kind, number))
-      throw new MupibError('store_behind', `the store lacks ${kind} ${number}: its recovery did not finish`, {
-        hint: 'mupib bank serve --recover',
-      })
-  }
+export async function beginStart(context: Context, recover: boolean): Promise<void> {
+  if (recover) await context.write([context.tokens.putRecovering(true)])
+  else if (context.tokens.isRecovering())
+    throw new MupibError('store_behind', 'the recovery of this store did not finish', {
+      hint: 'mupib bank serve --recover',
+    })
 }

@@ -5,6 +5,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { isPaidOut } from '../channel/escrow/rules.ts'
 import type { Account, Redemption } from './account-store.ts'
 import { type AccountId, channelOfAccount, type EntryKind, escrowAccount, isOwnAccount } from './accounts.ts'
+import { neededFor } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
 import { outstandingOf, type TokenCounts } from './token-use.ts'
@@ -115,6 +116,10 @@ async function readBooks(context: Context): Promise<BooksReport> {
         ? `account ${account} owes ${amount} for tokens that a lost store had issued: deposit what came in after the copy`
         : `account ${account} is owed ${-amount} for tokens that it gave back to a lost store: open it again`,
     )
+  for (const publication of await tokens.unclaimed())
+    faults.push(
+      `nobody has paid for some tokens of publication ${publication}, which a lost store issued: open their holders' accounts again. If an earlier key signed them, name it in formerKeys and recover`,
+    )
   const sum = total + own.cash + own.tokens + own.expired + own.escrow
   if (sum !== 0n) faults.push(`all balances sum to ${sum}`)
   return {
@@ -144,7 +149,7 @@ async function checkEscrow(
     const isUnbacked = channels.isUnbacked(file.channel)
     if (isUnbacked)
       faults.push(
-        `channel ${file.channel} was signed by a store that is lost, and ${channelEscrow(file.terms)} of client ${toHex(file.terms.client)} are not in the books: deposit what is missing`,
+        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${toHex(file.terms.client)} are not in the books: deposit what is missing`,
       )
     const due = isUnbacked || isPaidOut(file) ? 0n : channelEscrow(file.terms)
     named.add(account)

@@ -199,6 +199,16 @@ export class BankStore {
       yield { expiry: numberOfKey(key.subarray(0, 9)), publication: numberOfKey(key) }
   }
 
+  /** Returns whether a recovery has begun and not finished. */
+  isRecovering(): boolean {
+    return this.#database.get(actorKey(actorPrefixes.recovery)) !== undefined
+  }
+
+  putRecovering(isRecovering: boolean): WriteOp {
+    const key = actorKey(actorPrefixes.recovery)
+    return isRecovering ? { type: 'put', key, value: new Uint8Array(0) } : { type: 'delete', key }
+  }
+
   /** Returns a lost store's publications with tokens of unknown holders. */
   async unclaimed(): Promise<number[]> {
     const numbers: number[] = []

@@ -75,12 +75,12 @@ export class OwnRecords<K extends SequenceKind> {
   }
 
   /**
-   * Continues from the ledger's last record if that is further: open records were decided, or their number belongs to
+   * Continues from the ledger's last record if that is unknown here: open records were decided, or their number belongs to
    * another.
    */
   async #goOnFrom(kind: K, head: Head): Promise<void> {
-    const { open } = this.#sequences[kind]
-    if (head.number < nextInSequence(this.#sequences[kind]).number) return
+    const { open, decided } = this.#sequences[kind]
+    if (head.number <= decided.number || open.some(({ digest }) => digest === head.digest)) return
     for (const { number, digest } of open) {
       const found = await this.#parts.client.lookUp(digest)
       if (!found || found.verdict.refusal !== undefined) break

@@ -58,7 +58,7 @@ export const actorPrefixes = {
   person: 0x41, // user (32) → the name in the user's certificate, and the keys that this one replaces
   paymentByUser: 0x43, // user (32), time of signing (8), payload digest (32) → the user's signature
   lostBlock: 0x44, // user (32), number (8) → digest of an own token block that the ledger holds and this store does not
-  recovery: 0x45, // nothing → when the auditor continued without what an earlier store held, and whether that is finished
+  recovery: 0x45, // nothing → when the auditor continued without what an earlier store held, and whether that is finished; a bank has it only meanwhile
   bankStart: 0x46, // name of a bank → when it last started, in milliseconds
   paidLate: 0x47, // payload digest (32) → when the bank paid the vendor, if that was long after the payment was settled
   bankLoss: 0x48, // user (32), number (8), name of a bank → what was delivered for tokens in the block that the bank had signed and not published

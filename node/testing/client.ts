@@ -3,7 +3,7 @@
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { createBlock, encodeHeader, genesisBlock, outcomeOf, quorumOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { encodeFinality } from '../../proto/finality.ts'
@@ -33,7 +33,7 @@ import { executeBlock } from '../ledger/execute.ts'
 import { MapDraft } from '../ledger/map-draft.ts'
 import { initialState } from '../ledger/members.ts'
 import { headOf, sequenceOfSigner } from '../ledger/queries.ts'
-import { createHost, type Host, type PeerRole } from '../p2p/host.ts'
+import { createHost, type Host, type PeerRole, publicKeyFromPeerId } from '../p2p/host.ts'
 import { createSessionServer, type Session, type SessionServer } from '../p2p/sessions.ts'
 
 /** Seed of `keyOf(name)` in proto/testing/fixtures.ts. */
@@ -68,6 +68,16 @@ export class TestLedger {
 
   get height(): number {
     return this.#height
+  }
+
+  /** Returns the role in which a record has admitted a peer's key. */
+  admittedAs(peerId: string): PeerRole | undefined {
+    for (const { digest, kind } of this.order) {
+      const { record } = kind === 'membership' ? decodeRecord(this.records.get(digest)!) : {}
+      if (record?.kind === 'membership' && bytesEqual(record.certificate.publicKey, publicKeyFromPeerId(peerId)!))
+        return record.role
+    }
+    return undefined
   }
 
   /** Moves time forward: blocks are decided at this time or later. */
@@ -231,7 +241,9 @@ class ScriptedValidator implements TestValidator {
   async start(): Promise<void> {
     const { genesis, network } = this.#ledger
     const roleOf = (peerId: string): PeerRole | undefined =>
-      genesis.authority.peerId === peerId ? 'authority' : memberByPeerId(genesis, peerId)?.role
+      genesis.authority.peerId === peerId
+        ? 'authority'
+        : (memberByPeerId(genesis, peerId)?.role ?? this.#ledger.admittedAs(peerId))
     this.#host = await createHost({
       privateKey: seedOfName(this.name),
       listen: ['/ip4/127.0.0.1/tcp/0'],

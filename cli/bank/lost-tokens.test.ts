@@ -1,0 +1,143 @@
+// After `bank serve --recover`, whoever got tokens or channels from the lost store pays for them, once.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import type { Database } from '../../node/storage/database.ts'
+import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
+import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
+import { toHex } from '../../proto/bytes.ts'
+import { certificateToPem } from '../../proto/certificates.ts'
+import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
+import { createTestChannel } from '../../proto/testing/channel.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
+import { writeKeyFile } from '../shared/files.ts'
+import { admit, identify, openAccount } from '../testing/bank.ts'
+import { userKey, writeHome } from '../testing/homes.ts'
+import { dyingAt, kept } from '../testing/party-world.ts'
+import { Bank } from './bank.ts'
+import { openBankHome } from './home.ts'
+
+const [alice, shop] = [userKey('alice'), userKey('shop')]
+
+let net: TestNetwork
+let folder: string
+let store: MemoryDatabase
+let bank: Bank
+
+beforeEach(async () => {
+  net = await createTestNetwork(4, [], { idleMs: 100 })
+  folder = writeHome(net, 'bank')
+  store = createMemoryDatabase()
+  bank = await Bank.open({ home: openBankHome(folder), database: kept(store) })
+})
+
+afterEach(async () => {
+  vi.restoreAllMocks()
+  await bank.close()
+  await net.close()
+})
+
+async function restart(database: Database, recover = true): Promise<void> {
+  await bank.close()
+  bank = await Bank.open({ home: openBankHome(folder), database: kept(database), recover })
+}
+
+const open = (name: string, money: number) => openAccount(bank, net, 'user', name, money)
+const buy = (holder: SigningKey, count: number) => bank.issueFinal({ holder: holder.publicKey, count })
+const balance = (of: SigningKey): bigint => bank.account(toHex(of.publicKey)).balance
+const faults = async (): Promise<readonly string[]> => (await bank.books()).check.faults
+
+/** Alice pays the shop 6 of 30 through a channel. */
+async function payShop(): Promise<void> {
+  const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
+  const channel = createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms)
+  await bank.openChannel(channel)
+  await bank.channels.close(channel.channel, channel.byVendor(2))
+}
+
+it('also if the tokens have expired, and somebody else comes first', async () => {
+  await open('alice', 100)
+  await buy(alice, 100)
+  await restart(createMemoryDatabase())
+  vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60 * 86_400_000)
+  await open('somebody', 0)
+  expect(await faults()).toEqual([expect.stringContaining('nobody has paid')])
+  await open('alice', 100)
+  expect([balance(alice), await faults()]).toEqual([0n, []])
+})
+
+it('also for a few tokens behind those of somebody who comes later', async () => {
+  for (const name of ['alice', 'bob', 'carol', 'dave']) await open(name, 1)
+  const copy = store.snapshot()
+  const late = { first: 1_000, second: 5 }
+  for (const [name, money] of Object.entries(late)) await open(name, money)
+  // while the first order is signed, the others gather for one publication
+  const bought = await Promise.all([buy(userKey('first'), 1_000), buy(userKey('second'), 5), buy(alice, 1)])
+  expect(bought[2].tokens).toMatchObject([{ index: 5 }])
+  await restart(copy)
+  for (const [name, money] of Object.entries(late)) await open(name, money)
+  expect([balance(alice), await faults()]).toEqual([0n, []])
+})
+
+it('wherever the recovery is cut off', async () => {
+  await open('alice', 100)
+  const copy = store.snapshot()
+  await buy(alice, 60)
+  await buy(alice, 40)
+  for (let write = 1, isCut = true; isCut; write++) {
+    const disk = copy.snapshot()
+    isCut = await restart(dyingAt(disk, write, false)).then(
+      () => false,
+      () => true,
+    )
+    // an operator who is told nothing does not recover again
+    await restart(disk, false).catch(() => restart(disk))
+    expect([write, balance(alice), await faults()]).toEqual([write, 0n, []])
+  }
+})
+
+it('but not for what a channel gave back, which may have bought tokens since', async () => {
+  await open('alice', 0)
+  await openAccount(bank, net, 'vendor', 'shop')
+  const copy = store.snapshot()
+  await open('alice', 30)
+  await payShop()
+  await buy(alice, 24)
+  await restart(copy)
+  await open('alice', 30)
+  expect([balance(alice), balance(shop), await faults()]).toEqual([0n, 6n, []])
+})
+
+it('also if the bank has another key by then', async () => {
+  await open('alice', 40)
+  await openAccount(bank, net, 'vendor', 'shop')
+  const copy = store.snapshot()
+  await payShop()
+  await buy(alice, 10)
+  const seed = seedOfName('next key')
+  const { certificate } = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
+  admit(net, certificate, 1n)
+  const rekey = (config: Record<string, unknown>): void => {
+    writeHome(net, 'bank', { key: 'next.json', ...config })
+    writeKeyFile(path.join(folder, 'next.json'), seed)
+    fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
+  }
+  rekey({})
+  await restart(copy)
+  expect([balance(shop), await faults()]).toEqual([6n, [expect.stringContaining('formerKeys')]])
+  rekey({ formerKeys: ['key.json'] })
+  await restart(copy)
+  expect([balance(alice), await faults()]).toEqual([24n, []])
+})
+
+it('and not for tokens that the copy had signed under a number that went to others', async () => {
+  await open('alice', 10)
+  await open('bob', 10)
+  const before = store.snapshot()
+  await bank.issue({ holder: alice.publicKey, count: 3 })
+  const copy = store.snapshot()
+  await restart(before, false)
+  await buy(userKey('bob'), 4)
+  await restart(copy)
+  expect([balance(alice), balance(userKey('bob')), await faults()]).toEqual([10n, 6n, []])
+})
