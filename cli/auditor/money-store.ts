@@ -156,7 +156,7 @@ export class MoneyStore {
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.openRedemption))) {
       const { amount, ...rest } = decode(row)
       const redemption = { ...(rest as unknown as OpenRedemption), amount: bigintOf(amount) }
-      open.set(numberOfKey(key), { ...redemption, isRepeat: this.isRedeemed(redemption) })
+      open.set(numberOfKey(key), { ...redemption, isRepeat: this.redeemedAt(redemption) !== undefined })
     }
     return open
   }
@@ -175,8 +175,10 @@ export class MoneyStore {
     return { type: 'put', key, value: encode(redeemed) }
   }
 
-  isRedeemed({ user, number, bank }: OpenRedemption): boolean {
-    return this.#database.get(actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank))) !== undefined
+  /** Returns when the bank confirmed a redemption, in milliseconds since 1970; undefined if it has not. */
+  redeemedAt({ user, number, bank }: OpenRedemption): number | undefined {
+    const row = this.#database.get(actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank)))
+    return row && Number(decode(row).time)
   }
 
   /** Yields what a bank has paid for since a time. */

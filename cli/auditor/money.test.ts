@@ -278,6 +278,30 @@ describe('money', () => {
     await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(2n), { timeout: 5_000 })
   })
 
+  it('is redeemed again from an old copy of the bank, though no payment came since', async () => {
+    await started()
+    const auditor = await open({ withholding: 0 })
+    const user = await world.user(2)
+    await world.buy(auditor, user, user.tokens)
+    await auditor.outbox.settled()
+    await world.restartBank(store => fs.cpSync(store, `${store}.copy`, { recursive: true }))
+    await auditor.outbox.askBank()
+    await auditor.outbox.settled()
+    const now = Date.now.bind(Date)
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + 240_000)
+    await auditor.flush()
+    const paid = balance(auditor.home.key.publicKey)
+    const searched = vi.spyOn(auditor.context.money, 'redeemedSince')
+    await world.restartBank(store => {
+      fs.rmSync(store, { recursive: true })
+      fs.renameSync(`${store}.copy`, store)
+    })
+    await auditor.flush()
+    // the newest few are repeated anyway
+    expect(searched).toHaveBeenCalledOnce()
+    expect(balance(auditor.home.key.publicKey)).toBe(paid)
+  })
+
   it('is ordered again only once from a bank that claims a loss in every reply, and confirms nothing', async () => {
     await started()
     const auditor = await open({ trust: { w0: 2 }, withholding: 0 })

@@ -251,8 +251,11 @@ export class Outbox implements Sender {
         const isTheirs = settlement.transfer!.statement.bank === bank
         if (isTheirs && !this.#transfers.has(number)) this.#transfers.add(number, settlement)
       }
-      for (const [number, redemption] of await money.openRedemptions())
-        if (redemption.bank === bank && !this.#redemptions.has(number)) this.#redemptions.add(number, redemption)
+      for (const [number, redemption] of await money.openRedemptions()) {
+        if (redemption.bank !== bank) continue
+        newest = Math.max(newest, money.redeemedAt(redemption) ?? 0)
+        if (!this.#redemptions.has(number)) this.#redemptions.add(number, redemption)
+      }
       if (newest > booksUpTo + clocksDifferMs) await this.#repeatSince(bank, booksUpTo - clocksDifferMs)
     }
     await this.#context.write([{ operations: [money.putBankStart(bank, startedAt)] }])
