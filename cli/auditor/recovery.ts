@@ -7,6 +7,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { decodeRecord, type SignedRecord, type TokenBlock } from '../../proto/records.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
+import { verifyPayload } from '../../proto/token.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
@@ -66,7 +67,7 @@ async function refuseOldStore(context: Context, { checks }: RecoveryParts): Prom
   const { store, home, log } = context
   const refuse = (what: string): never => {
     throw new MupibError('store_behind', what, {
-      hint: 'bring back the newest copy of the store; or, if there is none: mupib auditor serve --recover',
+      hint: 'bring back the newest copy of the store; or, if there is none: mupib auditor serve --recover. If no store was lost, the key is stolen: revoke it before you recover',
     })
   }
   const { length } = await store.lostBlocks()
@@ -124,7 +125,8 @@ function openBlocksBefore({ store }: Context, lost: readonly LostBlock[]): LostB
 
 /**
  * Takes up a block that a lost store had submitted. `paid` are transfers about which this store knows nothing. Throws
- * `store_behind` if the block is newer than the loss, because then somebody else signs with this auditor's key.
+ * `store_behind` if the block is newer than the loss, because then somebody else signs with this auditor's key, and
+ * that is not revoked yet.
  */
 export async function recoverBlock(
   context: Context,
@@ -133,13 +135,16 @@ export async function recoverBlock(
   paid: Paid,
   lost: LostBlock,
 ): Promise<Change> {
-  const { store } = context
+  const { store, home } = context
   const { user, number, digest } = lost
   const [bytes, decided] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
   if (!bytes || !decided) throw new MupibError('unreachable', `no validator has block ${number} of user ${user}`)
   const { record } = decodeRecord(bytes) as SignedRecord<TokenBlock>
-  if (record.transactions.some(({ time }) => time > store.recoveredAt()))
-    throw new MupibError('store_behind', `the ledger has a block of user ${user} that this auditor did not sign`)
+  const mayBeThiefs = home.members.isRevoked(record.signer)
+  if (!mayBeThiefs && record.transactions.some(({ time }) => time > store.recoveredAt()))
+    throw new MupibError('store_behind', `the ledger has a block of user ${user} that this auditor did not sign`, {
+      hint: 'if its key was stolen: revoke it, admit a new one, and recover with that',
+    })
   const { answer, transactions, height, verdict, time } = decided
   // payments in this block must not go into another one, even if the copy still has them in a queue
   const payloads = new Set(transactions.map(({ payload }) => payload))
@@ -147,7 +152,9 @@ export async function recoverBlock(
   const terms = record.terms ?? store.user(user)?.terms
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
   const ruled = transactions.flatMap((transaction, at) => {
-    const isPending = record.pending && at === transactions.length - 1
+    // A thief's block shows no approval: nobody is paid for more than the tokens bring.
+    const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
+    const isPending = isUnpromised || (record.pending && at === transactions.length - 1)
     return ruleOn(context, parts, paid, { transaction, isPending, known, number, time })
   })
   const changes = [...ruled, parts.settling.book({ user, number, record: digest, height, transactions })]
@@ -158,8 +165,10 @@ export async function recoverBlock(
         sequences: known.map(({ sequence }) => sequence),
       }),
       store.putBlockAnswer(user, number, { answer, latencyMs: 0 }),
-      ...record.transactions.map(({ time: signedAt }, at) => {
+      ...record.transactions.flatMap(({ time: signedAt }, at) => {
         const { payload, signature } = transactions[at]!
+        // a wallet that is shown a made-up payment as its newest pays no more
+        if (!verifyPayload(payload, record.user, signature)) return []
         return store.payments.putMark(record.user, { digest: payload, time: signedAt, signature })
       }),
       ...known.map(({ sequence }) => store.dropOpenPayment(user, sequence)),

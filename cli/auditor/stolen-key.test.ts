@@ -1,0 +1,47 @@
+// An auditor whose key was stolen goes on with a new one, whatever the thief has put on the ledger.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { seedOfName } from '../../node/testing/client.ts'
+import { toHex } from '../../proto/bytes.ts'
+import { certificateToPem } from '../../proto/certificates.ts'
+import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { writeKeyFile } from '../shared/files.ts'
+import { AuditorWorld, said } from '../testing/auditor.ts'
+import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
+import { kept } from '../testing/party-world.ts'
+import { openAuditorHome } from './home.ts'
+
+it('pays only for what the tokens in the thief’s blocks bring, whatever their dates', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(3)
+  await robbed.close()
+
+  const madeUp = Array.from({ length: 50 }, (_, at) => ({ ...user.tokens[0]!, index: 1_000 + at }))
+  const [forged, genuine] = [world.pay(user, madeUp), world.pay(user, user.tokens.slice(0, 2))]
+  const unsigned = { ...world.pay(user, madeUp, { time: Date.now() + 1e12 }), signature: new Uint8Array(64) }
+  for (const payment of [genuine, forged, unsigned]) decideBlock(world.net.ledger, user.identity.key, [payment])
+  await expect(world.auditorAt(robbed.home, store)).rejects.toMatchObject({ code: 'store_behind' })
+
+  const { dir, fingerprint } = robbed.home
+  const seed = seedOfName('next key')
+  const { certificate } = await identify(world.net, 'auditor', 'auditor', signingKeyFromSeed(seed))
+  revoke(world.net, fingerprint)
+  admit(world.net, certificate)
+  writeKeyFile(path.join(dir, 'key.json'), seed)
+  fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
+  const auditor = await world.auditorAt(openAuditorHome(dir), store, true)
+  world.onClose(() => auditor.close())
+
+  const answers: string[] = []
+  for (const payment of [forged, genuine])
+    answers.push(said(await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)))
+  expect(answers).toEqual(['declined invalid_tokens', 'approved'])
+  await auditor.outbox.settled()
+  expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(2n)
+  expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
+})
