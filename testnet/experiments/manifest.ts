@@ -108,6 +108,8 @@ const actions = {
   renew: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank']) }),
   /** The member is admitted with a new key, and started again with it. */
   admit: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank']) }),
+  /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
+  join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
 } as const
 
 export type ActionName = keyof typeof actions
@@ -328,3 +330,7 @@ export const manifestSchema = z.strictObject({
 
 /** An experiment, checked and complete. */
 export type Manifest = z.infer<typeof manifestSchema>
+
+/** Returns the auditors that are no members until a fault has them join. */
+export const newcomersOf = ({ faults }: Manifest): string[] =>
+  faults.flatMap(fault => (fault.action === 'join' ? [fault.member] : []))

@@ -282,12 +282,14 @@ test('an experiment written as a file reads as the same experiment', () => {
     oldWallet: '{}',
     renew: '{member: bank}',
     admit: '{member: auditor}',
+    join: '{member: auditor-2}',
     lostCalls: '{nodes: bank, rate: 0.1}',
     slowCalls: '{nodes: [auditor, vendor-1], by: 2s}',
   }
-  const faults = actionNames.map(name => `  - {at: 1s, for: 2s, every: 2500ms, ${name}: ${parts[name] ?? nodes}}`)
+  const every = (name: string): string => (name === 'join' ? '' : 'every: 2500ms, ')
+  const faults = actionNames.map(name => `  - {at: 1s, for: 2s, ${every(name)}${name}: ${parts[name] ?? nodes}}`)
   const manifest = parseManifest(
-    `${head}about: |\n  Two\n  lines.\nnetwork: {byzantine: {v4: silent}}\nexpect: {verdicts: {00: 1, 01: 2}, recoversIn: 4s}\nfaults:\n${faults.join('\n')}\n`,
+    `${head}about: |\n  Two\n  lines.\nnetwork: {auditors: 2, byzantine: {v4: silent}}\nexpect: {verdicts: {00: 1, 01: 2}, recoversIn: 4s}\nfaults:\n${faults.join('\n')}\n`,
     'some.yaml',
   )
   expect(manifest.faults.map(({ action }) => action)).toEqual(actionNames)

@@ -5,7 +5,7 @@ import { faultsTolerated } from '../../proto/chain.ts'
 import { limits } from '../../proto/limits.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
 import type { Flaw } from './explain.ts'
-import type { Fault, Manifest } from './manifest.ts'
+import { type Fault, type Manifest, newcomersOf } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
 import { type Path, timeText } from './schema.ts'
 
@@ -115,6 +115,17 @@ function periodsOf(fault: Fault, at: number): Flaw[] {
   return [...(fault.up === 0 ? [flaw('up')] : []), ...(fault.down === 0 ? [flaw('down')] : [])]
 }
 
+/** An auditor joins once, and has no store before that. */
+function newcomersIn(fault: Fault, at: number, newcomers: readonly string[]): Flaw[] {
+  const path = ['faults', at, fault.action]
+  if (fault.action === 'join' && (fault.every !== undefined || repeatedIn(newcomers).includes(fault.member)))
+    return [{ path, message: `${fault.member} joins more than once`, hint: 'let another auditor join' }]
+  if (fault.action !== 'oldSnapshot') return []
+  return newcomers
+    .filter(name => fault.nodes.includes(name) || fault.nodes.includes('all'))
+    .map(name => ({ path, message: `${name} has no store to copy before it joins`, hint: 'name other processes' }))
+}
+
 function misbehavioursOf({ network, phases }: Manifest): Flaw[] {
   return Object.entries(network.byzantine).flatMap(([node, entry]): Flaw[] => {
     const { name, file, from, options } = misbehaviourOf(entry)
@@ -211,6 +222,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
     return [
       ...timesOf(fault, at, manifest.phases.faults),
       ...periodsOf(fault, at),
+      ...newcomersIn(fault, at, newcomersOf(manifest)),
       ...unknownNames(named, known),
       ...sides(fault, named),
     ]

@@ -10,7 +10,7 @@ const seconds = (ms: number): number => ms / 1_000
 
 function faultText(fault: Fault): string {
   if (fault.action === 'partition') return `partition ${fault.groups.map(group => group.join(' ')).join(' | ')}`
-  if (fault.action === 'revoke') return `revoke ${fault.member}`
+  if ('member' in fault) return `${fault.action} ${fault.member}`
   return 'nodes' in fault ? `${fault.action} ${fault.nodes.join(' ')}` : fault.action
 }
 

@@ -53,7 +53,8 @@ export class CheatingShopper extends Shopper {
     options: ShopperOptions,
     auditors: readonly string[] = [home.own.auditor],
   ): Promise<CheatingShopper> {
-    const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank: home.own.bank, auditors })
+    const known = auditors.filter(name => home.members.find('auditor', name))
+    const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank: home.own.bank, auditors: known })
     return new CheatingShopper(home, options, auditors, news)
   }
 

@@ -14,6 +14,8 @@ export interface CustomerPlan {
   readonly isHonest: boolean
   /** Tokens to withdraw before the first purchase. */
   readonly tokens: number
+  /** True withdraws them only with the first purchase, which bears with a bank that is away. */
+  readonly startsEmpty?: boolean
   /** Money for further tokens, in minor units. With it the user reorders when a third of its tokens is left. */
   readonly money?: bigint
   /** An honest user pays through the first of these, a cheat through all of them. Default: the network's first. */
@@ -42,12 +44,13 @@ export async function openCustomers(
   deadlineMs: number,
 ): Promise<Customer[]> {
   const opened: Customer[] = []
-  const open = async ({ name, purchases, isHonest, tokens, money = 0n, auditors }: CustomerPlan): Promise<Customer> => {
+  const open = async (plan: CustomerPlan): Promise<Customer> => {
+    const { name, purchases, isHonest, tokens, startsEmpty, money = 0n, auditors } = plan
     const home = await openUser(market, name, money + BigInt(tokens) * market.tokenValue, auditors?.[0])
     const options: ShopperOptions = { deadlineMs, ...(money > 0n ? { order: tokens } : {}) }
     const shopper = await (isHonest ? WalletShopper.open(home, options) : CheatingShopper.open(home, options, auditors))
     opened.push({ shopper, purchases })
-    await shopper.withdraw(tokens)
+    if (!startsEmpty) await shopper.withdraw(tokens)
     return { shopper, purchases }
   }
   const customers: Customer[] = []

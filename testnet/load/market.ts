@@ -39,22 +39,22 @@ export interface Market {
 /** Connects anew whenever the party has got another certificate. */
 function withPresentKey({ certificateFile }: Actor, connect: () => Operator): Operator {
   let known: { readonly certificate: string; readonly call: Operator } | undefined
-  return (...request) => {
+  return async (...request) => {
     const certificate = readFileSync(certificateFile, 'utf8')
     if (known?.certificate !== certificate) known = { certificate, call: connect() }
     return known.call(...request)
   }
 }
 
-/** Connects to the services of a running network. Throws `unreachable`. */
+const auditorOperator = ({ servicesFile }: NetworkFiles, { name, folder }: Actor): Operator =>
+  ownService(identityOf(openAuditorHome(folder)), serviceNamed(servicesFile, name, 'auditor').base)
+
+/** Returns the services of a running network. Their calls throw `unreachable`. */
 export function openMarket(files: NetworkFiles): Market {
   const bank = readGenesis(files.genesisFile).members.find(({ role }) => role === 'bank')
   assert(bank, 'a local network has a bank')
   const auditors = new Map(
-    files.auditors.map(actor => {
-      const { base } = serviceNamed(files.servicesFile, actor.name, 'auditor')
-      return [actor.name, withPresentKey(actor, () => ownService(identityOf(openAuditorHome(actor.folder)), base))]
-    }),
+    files.auditors.map(actor => [actor.name, withPresentKey(actor, () => auditorOperator(files, actor))]),
   )
   const auditor = auditors.get(files.auditor.name)!
   return {

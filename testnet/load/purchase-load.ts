@@ -5,13 +5,13 @@ import type { Seen } from '../experiments/history.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { closeAll, openCustomers } from './customers.ts'
 import type { Market } from './market.ts'
-import { type PlanOptions, type PurchaseRates, plansOf } from './purchase-plans.ts'
+import { type PlanOptions, type PurchaseRates, planOfNewUser, plansOf } from './purchase-plans.ts'
 import { type Customer, shop } from './shop.ts'
 import type { Outcome, Shopper } from './shopper.ts'
 import { type TheftRates, Thief } from './thief.ts'
 import { WalletShopper } from './wallet-shopper.ts'
 
-export interface PurchaseLoadOptions extends Pick<PlanOptions, 'vendors' | 'seconds' | 'seed'> {
+export interface PurchaseLoadOptions extends Pick<PlanOptions, 'vendors' | 'newcomers' | 'seconds' | 'seed'> {
   readonly see: (seen: Seen) => void
 }
 
@@ -39,34 +39,28 @@ const seenOf = ({ purchase, payment, tokens, result, reason, waited, latencyMs }
 })
 
 export class PurchaseLoad {
-  readonly #customers: readonly Customer[]
-  readonly #returns: number
+  readonly #market: Market
+  readonly #rates: LoadRates
+  readonly #options: PlanOptions & PurchaseLoadOptions
   readonly #random: SeededRandom
-  readonly #see: (seen: Seen) => void
+  readonly #customers: Customer[] = []
+  readonly #shopping: Promise<void>[] = []
   readonly #ending = new AbortController()
-  readonly #thief: Thief | undefined
-  #shopping: Promise<void> = Promise.resolve()
+  #thief: Thief | undefined
 
-  private constructor(
-    customers: readonly Customer[],
-    returns: number,
-    thief: Thief | undefined,
-    { seed, see }: PurchaseLoadOptions,
-  ) {
-    this.#customers = customers
-    this.#returns = returns
-    this.#thief = thief
-    this.#random = new SeededRandom(seed)
-    this.#see = see
+  private constructor(market: Market, rates: LoadRates, options: PurchaseLoadOptions) {
+    this.#market = market
+    this.#rates = rates
+    this.#options = { ...options, auditors: [...market.auditors.keys()], tokenValue: market.tokenValue }
+    this.#random = new SeededRandom(options.seed)
   }
 
   /** Creates the users with their tokens. */
   static async open(market: Market, rates: LoadRates, options: PurchaseLoadOptions): Promise<PurchaseLoad> {
-    const auditors = [...market.auditors.keys()]
-    const plans = plansOf(rates, { ...options, auditors, tokenValue: market.tokenValue })
-    const customers = await openCustomers(market, plans, rates.deadline)
-    const thief = rates.thefts > 0 ? await Thief.open(market.files, rates, options.seed) : undefined
-    return new PurchaseLoad(customers, rates.returns, thief, options)
+    const load = new PurchaseLoad(market, rates, options)
+    load.#customers.push(...(await openCustomers(market, plansOf(rates, load.#options), rates.deadline)))
+    if (rates.thefts > 0) load.#thief = await Thief.open(market.files, rates, options.seed)
+    return load
   }
 
   get shoppers(): readonly Shopper[] {
@@ -79,25 +73,38 @@ export class PurchaseLoad {
 
   /** Begins the purchases. */
   start(): void {
+    this.#shop([...this.#customers])
+    this.#thief?.rob(this.honest)
+  }
+
+  /** Creates one more user, who pays through an auditor that has joined. Throws if the bank is away. */
+  async addUserOf(auditor: string): Promise<void> {
+    const plan = planOfNewUser(auditor, this.#rates, this.#options)
+    const added = await openCustomers(this.#market, [plan], this.#rates.deadline)
+    this.#customers.push(...added)
+    this.#shop(added)
+  }
+
+  #shop(customers: readonly Customer[]): void {
     const start = performance.now()
-    this.#shopping = shop(this.#customers, {
+    const shopping = shop(customers, {
       dueAt: ({ time }) => start + time,
       atOnce,
       ending: this.#ending.signal,
       see: async (outcome, shopper) => {
-        this.#see(seenOf(outcome))
-        if (this.#random.fraction() < this.#returns) await shopper.giveBack()
+        this.#options.see(seenOf(outcome))
+        if (this.#random.fraction() < this.#rates.returns) await shopper.giveBack()
       },
     })
     // `drain` throws a failure
-    this.#shopping.catch(() => {})
-    this.#thief?.rob(this.honest)
+    shopping.catch(() => {})
+    this.#shopping.push(shopping)
   }
 
   /** Ends the load and waits until all payments are answered, up to a limit. Returns whether they are. */
   async drain(limitMs: number, flush: () => Promise<unknown>): Promise<boolean> {
     this.#ending.abort()
-    const answered = this.#shopping.then(async () => {
+    const answered = Promise.all(this.#shopping).then(async () => {
       await Promise.all([this.#thief?.stop(), ...this.honest.map(shopper => shopper.reclaim())])
       return true
     })
@@ -115,6 +122,6 @@ export class PurchaseLoad {
     this.#ending.abort()
     await this.#thief?.close()
     await closeAll(this.#customers)
-    await this.#shopping.catch(() => {})
+    await Promise.allSettled(this.#shopping)
   }
 }

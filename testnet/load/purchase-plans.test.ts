@@ -3,7 +3,14 @@ import { expect, test } from 'vitest'
 import { plansOf } from './purchase-plans.ts'
 import type { Purchase } from './trace/trace.ts'
 
-const options = { vendors: ['news', 'music'], auditors: ['auditor', 'auditor-2'], tokenValue: 5n, seconds: 60, seed: 7 }
+const options = {
+  vendors: ['news', 'music'],
+  auditors: ['auditor', 'auditor-2'],
+  newcomers: [],
+  tokenValue: 5n,
+  seconds: 60,
+  seed: 7,
+}
 const noCheats = { doubleSpend: 0, altered: 0, forged: 0, doubleSelling: 0, twoVendors: 0 }
 const load = { users: 10, rate: 20, tokens: 3, returns: 0, cheats: noCheats }
 

@@ -22,6 +22,8 @@ export interface PurchaseRates {
 export interface PlanOptions {
   readonly vendors: readonly string[]
   readonly auditors: readonly string[]
+  /** Those of the auditors that are no members yet. Only cheats name them, because no wallet would. */
+  readonly newcomers: readonly string[]
   readonly tokenValue: bigint
   /** How long the users' first tokens should last. */
   readonly seconds: number
@@ -97,23 +99,36 @@ function* purchasesOf(
 }
 
 /** Returns an experiment's users, each with endless purchases. Times are milliseconds since the load began. */
-export function plansOf(rates: PurchaseRates, options: PlanOptions): CustomerPlan[] {
-  const { auditors, tokenValue, seconds, seed } = options
+export function plansOf(rates: PurchaseRates, options: PlanOptions, namePrefix = ''): CustomerPlan[] {
+  const { newcomers, tokenValue, seconds, seed } = options
+  const auditors = options.auditors.filter(auditor => !newcomers.includes(auditor))
   const random = new SeededRandom(seed)
   return groupsOf(rates).flatMap(group =>
     Array.from({ length: group.count }, (_, place): CustomerPlan => {
-      const name = `${group.name}-${place + 1}`
+      const name = `${namePrefix}${group.name}-${place + 1}`
       const payments = (group.rate / group.count) * seconds
       const needed = Math.ceil((payments + Math.min(spareMax, payments + 1)) * rates.tokens)
       const about = { ...options, tokens: rates.tokens }
+      const isHonest = group.name === 'user'
       return {
         name,
         purchases: purchasesOf(name, group, place, about, new SeededRandom(random.word())),
-        isHonest: group.name === 'user',
+        isHonest,
         tokens: Math.min(orderMax, needed),
         money: BigInt(100 * needed) * tokenValue,
-        auditors: auditors.map((_, at) => auditors[(place + at) % auditors.length]!),
+        auditors: [
+          ...auditors.map((_, at) => auditors[(place + at) % auditors.length]!),
+          ...(isHonest ? [] : newcomers),
+        ],
       }
     }),
   )
+}
+
+/** Returns an honest user of an auditor that has joined, who pays as often as the others. */
+export function planOfNewUser(auditor: string, rates: PurchaseRates, options: PlanOptions): CustomerPlan {
+  const cheats = { doubleSpend: 0, altered: 0, forged: 0, doubleSelling: 0, twoVendors: 0 }
+  const alone = { ...rates, users: 1, rate: rates.rate / rates.users, cheats }
+  const [plan] = plansOf(alone, { ...options, auditors: [auditor], newcomers: [] }, `${auditor}-`)
+  return { ...plan!, startsEmpty: true }
 }

@@ -43,6 +43,8 @@ export interface NetworkOptions {
   readonly bank?: string
   /** Names of the auditors; the first one is the users' own. */
   readonly auditors?: readonly string[]
+  /** Those of the auditors that get only a folder: they are not in genesis, have no account and are not started. */
+  readonly newcomers?: readonly string[]
   /** Names of auditors that the genesis knows and no process runs: whoever starts the network speaks for them. */
   readonly clientAuditors?: readonly string[]
   /** Names of the vendors. */
@@ -181,9 +183,10 @@ async function createIdentity(options: NetworkOptions): Promise<NetworkIdentity>
   const auditors = await issueAll(options.auditors ?? defaultAuditors, 'auditor')
   const clientAuditors = await issueAll(options.clientAuditors ?? [], 'auditor')
   const vendors = await issueAll(options.vendors ?? [], 'vendor')
+  const founders = auditors.filter(({ name }) => !options.newcomers?.includes(name))
   const members = [
     { party: bank, tokenValue: options.tokenValue ?? 1n },
-    ...[...auditors, ...clientAuditors].map(party => ({ party, tokenValue: 0n })),
+    ...[...founders, ...clientAuditors].map(party => ({ party, tokenValue: 0n })),
   ]
   const { timeoutMs, tokenLifeMs } = options
   const timing = {
@@ -237,7 +240,8 @@ export function actorConfig(
     case 'vendor': {
       const checkTokens = !(options.trustingVendors ?? []).includes(name)
       const channels = { unit: '1', windowMs: localWindowMs }
-      return { ...client, bank, auditors: options.auditors ?? defaultAuditors, checkTokens, channels }
+      const auditors = (options.auditors ?? defaultAuditors).filter(auditor => !options.newcomers?.includes(auditor))
+      return { ...client, bank, auditors, checkTokens, channels }
     }
   }
 }

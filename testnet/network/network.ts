@@ -4,7 +4,6 @@ import * as path from 'node:path'
 import { readJson } from '../../cli/shared/files.ts'
 import type { RunInfo } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { TrustModel } from '../../proto/records.ts'
 import { reapAbandoned } from '../shared/scratch.ts'
 import { openAccounts } from './accounts.ts'
 import { killUnder, startLimitMs, stopNetwork } from './control.ts'
@@ -12,7 +11,6 @@ import { checkFree, createNetwork, type NetworkOptions, validatorNames } from '.
 import { lockFolder, type Unlock } from './folder-lock.ts'
 import {
   type Actor,
-  type Byzantine,
   defaultVendors,
   type NetworkFiles,
   networkExists,
@@ -25,34 +23,18 @@ import { checkPorts, type Ports, readLinkPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 
-export interface UpOptions {
-  /** How many validators; of a network made before, it must be what it has. */
+/** How to bring a network up. One that was made before keeps what it has; other numbers of validators and ports are refused. */
+export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'bank' | 'auditors' | 'vendors'> {
+  /** How many validators. */
   readonly validators?: number
-  readonly basePort?: number
-  readonly blockSize?: number
-  readonly trustModel?: TrustModel
-  readonly withholding?: number
-  /** How many auditors; of a network made before, what it has. */
+  /** How many auditors. */
   readonly auditors?: number
-  /** Names of auditors in a new network's genesis that no process runs. */
-  readonly clientAuditors?: readonly string[]
-  /** How many vendors, or their names; of a network made before, what it has. */
+  /** How many vendors, or their names. */
   readonly vendors?: number | readonly string[]
-  readonly trustingVendors?: readonly string[]
   /** True leaves the processes running when this one ends. Default false: they end with it, whatever ends it. */
   readonly detach?: boolean
   /** False starts the validators alone. Default true. */
   readonly clients?: boolean
-  /** Puts a relay between the validators, so that links can be broken (default false); of a network made before, what it has. */
-  readonly relay?: boolean
-  /** Validators that misbehave on purpose, and how; of a network made before, what it has. */
-  readonly byzantine?: Byzantine
-  /** What those draw their chance from. */
-  readonly seed?: number
-  /** View timeout of a new network, in milliseconds. */
-  readonly timeoutMs?: number
-  /** How long tokens of a new network can be spent, in milliseconds. */
-  readonly tokenLifeMs?: number
 }
 
 /** What `testnet up` tells scripts. */
@@ -94,28 +76,15 @@ export const numbered = (word: string, count: number): string[] =>
 /** Processes that start at the same time: more would only make each wait longer for the few cores. */
 const startedTogether = 6
 
-function networkOptions(options: UpOptions): NetworkOptions {
-  const { validators, auditors, vendors, basePort, blockSize, trustModel, withholding, trustingVendors } = options
-  const { relay, byzantine, seed, timeoutMs, tokenLifeMs, clientAuditors } = options
-  const clients = options.clients !== false
-  const named = typeof vendors === 'object' ? vendors : numbered('vendor', clients ? (vendors ?? defaultVendors) : 0)
+function networkOptions({ validators, auditors, vendors, relay, clients, ...same }: UpOptions): NetworkOptions {
   const names = validatorNames(validators ?? defaultValidators)
-  const hasRelay = relay === true && names.length > 1 && names.length <= relayedValidatorsMax
   return {
+    ...same,
     validators: names,
-    relay: hasRelay,
+    relay: relay === true && names.length > 1 && names.length <= relayedValidatorsMax,
     auditors: numbered('auditor', auditors ?? 1),
-    vendors: named,
-    ...(basePort === undefined ? {} : { basePort }),
-    ...(blockSize === undefined ? {} : { blockSize }),
-    ...(trustModel === undefined ? {} : { trustModel }),
-    ...(withholding === undefined ? {} : { withholding }),
-    ...(trustingVendors === undefined ? {} : { trustingVendors }),
-    ...(clientAuditors === undefined ? {} : { clientAuditors }),
-    ...(byzantine === undefined ? {} : { byzantine }),
-    ...(seed === undefined ? {} : { seed }),
-    ...(timeoutMs === undefined ? {} : { timeoutMs }),
-    ...(tokenLifeMs === undefined ? {} : { tokenLifeMs }),
+    vendors:
+      typeof vendors === 'object' ? vendors : numbered('vendor', clients === false ? 0 : (vendors ?? defaultVendors)),
   }
 }
 
@@ -335,8 +304,9 @@ async function startNetwork(
     introduceValidators(network, processes)
     if (options.clients !== false) {
       await startServices(network, [network.bank], progress, signal, onStarted)
-      await openAccounts(network, [...network.auditors, ...network.vendors])
-      await startServices(network, [...network.auditors, ...network.vendors], progress, signal, onStarted)
+      const parties = [...network.auditors, ...network.vendors].filter(({ name }) => !options.newcomers?.includes(name))
+      await openAccounts(network, parties)
+      await startServices(network, parties, progress, signal, onStarted)
     }
     if (options.detach === true) await unlock()
     return { files: network, report: reportOf(network, processes), processes, stop }

@@ -23,9 +23,17 @@ export async function makeVendor(
   await issue({ dir: network.dir }, name, { role: 'vendor', out: folder, days: certificateDays })
   const shared = path.relative(folder, network.dir)
   const listening = { http: { host: '127.0.0.1', port: 0 } }
-  const auditors = network.auditors.map(auditor => auditor.name)
+  const addresses = readJson(network.servicesFile, 'bad_config') as Record<string, string>
+  // one without an address has not joined yet
+  const auditors = network.auditors.map(auditor => auditor.name).filter(auditor => auditor in addresses)
   const config = actorConfig('vendor', shared, listening, { auditors, trustingVendors }, name)
   writeJson(configFile, { ...(config as object), ...own })
+}
+
+/** Adds an auditor to those that a vendor accepts, from its next start on. */
+export function acceptAuditor({ configFile }: Actor, auditor: string): void {
+  const config = readJson(configFile, 'bad_config') as { readonly auditors: readonly string[] }
+  writeJson(configFile, { ...config, auditors: [...new Set([...config.auditors, auditor])] })
 }
 
 /**

@@ -2,7 +2,7 @@
 import { type AdversaryName, adversaryNames } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
-import { type Manifest, manifestSchema } from '../experiments/manifest.ts'
+import { type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
 import { dishonestClients, dishonestVendors } from '../load/dishonest/index.ts'
 
 const asText = (ms: number): string => `${ms}ms`
@@ -75,7 +75,26 @@ export function drawExperiment(seed: number): Manifest {
   // only a bank and an auditor that are there, with all that they knew, can tell a wallet that it is old
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
-  return manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
+  const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
+  return { ...manifest, faults: [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)] }
+}
+
+/** Most members that are revoked get a new key, and some second auditors are not there from the start. */
+function drawMembers(random: Random, { network, phases, faults }: Manifest): Fault[] {
+  const once = { lasts: undefined, every: undefined }
+  const admitted = faults.flatMap((fault): Fault[] =>
+    fault.action === 'revoke' && fault.member !== 'flooder' && random.chance(0.7)
+      ? [{ ...once, at: random.between(fault.at, phases.faults - 1), action: 'admit', member: fault.member }]
+      : [],
+  )
+  // these need an auditor that has been there
+  const isNeeded = faults.some(
+    fault =>
+      fault.action === 'oldWallet' ||
+      (['oldSnapshot', 'admit'].includes(fault.action) && JSON.stringify(fault).includes('auditor-2')),
+  )
+  if (network.auditors < 2 || isNeeded || random.chance(0.85)) return admitted
+  return [...admitted, { ...once, at: random.below(phases.faults >> 1), action: 'join', member: 'auditor-2' }]
 }
 
 function drawKind(random: Random, seed: number): Kind {

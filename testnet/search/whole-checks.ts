@@ -11,6 +11,7 @@ import {
   honestOf,
   Inquiry,
   phaseAt,
+  revokedIn,
 } from '../experiments/checkers/inquiry.ts'
 import type { Checker, Finding, Run } from '../experiments/history.ts'
 import { floodClient } from '../load/flood-records.ts'
@@ -134,13 +135,10 @@ const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'w
 const harmedIn = (run: Run): ReadonlySet<string> =>
   new Set([...eventsOf(run, 'fault')].flatMap(({ action, nodes }) => (harmsStores.includes(action) ? nodes : [])))
 
-/** I9: with everybody back, nothing stays open. Whose certificate was revoked may leave something. */
+/** I9: with everybody back, nothing stays open. Whoever stays revoked may leave something. */
 const allFinished: Checker = run => {
   const inquiry = new Inquiry('I9', 'what was begun comes to its end')
-  const isRevoked = [...eventsOf(run, 'fault')].some(
-    ({ action, nodes }) => action === 'revoke' && !nodes.includes(floodClient),
-  )
-  if (isRevoked) return inquiry.finding()
+  if (revokedIn(run).some(name => name !== floodClient)) return inquiry.finding()
   inquiry.checked = 1
   for (const { what } of eventsOf(run, 'unfinished')) inquiry.broken(what)
   const honest = new Set([...eventsOf(run, 'user')].flatMap(({ user, isHonest }) => (isHonest ? [user] : [])))

@@ -92,7 +92,7 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
     const notGiven = ['littleHeap', 'noDescriptors']
-    expect([...given, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
+    expect([...given, 'join', ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
   })
 
   it('also for a cheat that orders tokens from a bank with a new certificate', async () => {
@@ -106,6 +106,13 @@ describe('every rule holds in spite of faults', () => {
         }),
       ),
     ).toEqual([])
+  })
+
+  it('also when an auditor joins, through which a new user then pays', async () => {
+    const seen = await run({ network: { auditors: 2 }, faults: [{ join: { member: 'auditor-2' } }] })
+    expect(broken(seen)).toEqual([])
+    expect(seen.history).toContainEqual(expect.objectContaining({ user: 'auditor-2-user-1', outcome: 'delivered' }))
+    expect(seen.history).toContainEqual(expect.objectContaining({ kind: 'tokenBlock', signer: 'auditor-2' }))
   })
 
   it.for(Object.entries(faults))('of %s', async ([, group]) => {

@@ -4,7 +4,7 @@
 // F1 fair exchange: an honest party of a channel loses at most one unit, a client that pays ahead those that it paid for ahead. A client's loss is what left its account (or does not come back) for
 //    units that did not arrive, a till's is what it delivered and was not paid for.
 import type { Checker, Run } from '../history.ts'
-import { brief, counted, type EventOf, eventsOf, Inquiry } from './inquiry.ts'
+import { brief, counted, type EventOf, eventsOf, Inquiry, revokedIn } from './inquiry.ts'
 
 interface ChannelSeen {
   readonly agreed: EventOf<'channel'>
@@ -88,8 +88,7 @@ function lossesOf({ agreed, arrived, delivered, escrow }: ChannelSeen): Loss[] {
 }
 
 /** Returns whether a fault has revoked the bank that holds the channels' money. */
-export const isBankRevoked = ({ history }: Pick<Run, 'history'>): boolean =>
-  history.some(event => event.type === 'fault' && event.action === 'revoke' && event.nodes.includes('bank'))
+export const isBankRevoked = (run: Pick<Run, 'history'>): boolean => revokedIn(run).includes('bank')
 
 /** What honest parties lost, by each channel, and by their balances over all of their channels. */
 export const channelsFair: Checker = run => {

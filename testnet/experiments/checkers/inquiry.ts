@@ -87,3 +87,14 @@ export const brief = (digest: string): string => (digest.length > 10 ? digest.sl
 
 /** "1 block", "2 blocks". */
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`
+
+/** Returns the members that a fault has revoked, and no later one has given a new key. */
+export function revokedIn({ history }: Pick<Run, 'history'>): string[] {
+  const revoked = new Set<string>()
+  for (const event of history) {
+    if (event.type !== 'fault' || event.edge !== 'begins') continue
+    if (event.action === 'revoke') revoked.add(event.nodes[0]!)
+    if (event.action === 'admit') revoked.delete(event.nodes[0]!)
+  }
+  return [...revoked]
+}

@@ -24,7 +24,7 @@ import { openScratch } from '../../shared/scratch.ts'
 import { whenPassed } from '../../shared/waiting.ts'
 import type { Engine, EngineOptions, EngineRun } from '../engine.ts'
 import type { Seen } from '../history.ts'
-import type { Manifest } from '../manifest.ts'
+import { type Manifest, newcomersOf } from '../manifest.ts'
 import { misbehaviourOf } from '../misbehaviour.ts'
 import { addChannelParties, ChannelLoad, type ChannelNetwork } from './channel-load.ts'
 import { Disks, disksMissing } from './disks.ts'
@@ -88,6 +88,7 @@ async function openNetwork(
   const options = {
     validators,
     auditors,
+    newcomers: newcomersOf(manifest),
     vendors,
     trustingVendors: trustingOf(vendors),
     blockSize: manifest.load.blockSize,
@@ -192,7 +193,7 @@ async function open(
     recorder,
     random,
     network,
-    honestUsers: purchases.honest,
+    purchases,
     timeoutMs: timeout,
     progress,
     signal,
@@ -207,12 +208,13 @@ async function open(
 
 /** Users with wallets and tokens, and probes beside them. */
 async function openLoads(
-  { load, network, phases }: Manifest,
+  manifest: Manifest,
   market: Market,
   recorder: Recorder,
   seed: number,
   cleanups: Cleanup[],
 ): Promise<Pick<RealRun, 'purchases' | 'probes'>> {
+  const { load, network, phases } = manifest
   const seconds = loadSeconds(phases)
   const see = (seen: Seen): void => recorder.see(seen)
   const probes = await Probes.open(market, {
@@ -226,7 +228,13 @@ async function openLoads(
   cleanups.push(() => probes.close())
   const vendors = market.files.vendors.map(({ name }) => name).filter(name => name !== tillName)
   const stock = load.stock === undefined ? seconds : load.stock / 1_000
-  const purchases = await PurchaseLoad.open(market, load, { vendors, seconds: stock, seed, see })
+  const purchases = await PurchaseLoad.open(market, load, {
+    vendors,
+    newcomers: newcomersOf(manifest),
+    seconds: stock,
+    seed,
+    see,
+  })
   cleanups.push(() => purchases.close())
   return { purchases, probes }
 }
@@ -277,6 +285,7 @@ async function conduct(run: RealRun, options: RealOptions, breaking: FaultPhase)
       ? `no verdict within ${nextVerdictLimitMs / 1_000} s`
       : `the next verdict came ${Math.round(verdict)} ms after the faults`,
   )
+  if (verdict !== undefined) await run.field.whenCertified()
   await whenPassed(since, phases.settle, signal)
   await settle(run, verdict !== undefined, options)
 }

@@ -20,7 +20,7 @@ import {
   stopNetwork,
 } from '../../network/control.ts'
 import { type Actor, actorNamed, type NetworkFiles } from '../../network/folders.ts'
-import type { RunningNetwork } from '../../network/network.ts'
+import { type RunningNetwork, startServices } from '../../network/network.ts'
 import { processesOf } from '../../network/process-table.ts'
 import { errorInLog, type Launch, lastLogLines, type StartedProcess } from '../../network/start-process.ts'
 import { runProgram } from '../../shared/run-program.ts'
@@ -62,6 +62,8 @@ export class Field {
   readonly #replaced = new Set<string>()
   /** Members whose certificate is dead. Validators do not let them in, so they never become ready again. */
   readonly revoked = new Set<string>()
+  /** Auditors that have yet to join. Until then nothing starts them. */
+  readonly #newcomers: Set<string>
   /** A member gets one new certificate after the other: each must fit the key that it has then. */
   readonly certifying = new TurnOfEach<string>()
   /** Looks at a process that died, before it is started again. */
@@ -76,6 +78,7 @@ export class Field {
     this.#clients = clients
     this.validators = network.files.validators.map(({ name }) => name)
     this.#recorder = recorder
+    this.#newcomers = new Set(this.files.auditors.flatMap(({ name }) => (network.processes.has(name) ? [] : [name])))
     for (const [name, started] of network.processes) {
       recorder.see({ type: 'life', node: name, state: 'ready', code: undefined }, 0)
       this.#watch(started)
@@ -152,6 +155,11 @@ export class Field {
     if (names.some((name, at) => this.#turns.get(name) !== turns[at])) await this.whenIdle(names)
   }
 
+  /** Resolves when everybody for whom the authority was asked goes on with its new certificate. */
+  async whenCertified(): Promise<void> {
+    await Promise.all(this.parties.map(name => this.certifying.run(name, async () => {})))
+  }
+
   /** How the process is started from now on; undefined as usual. */
   launchAs(name: string, launch: Launch | undefined): void {
     if (launch) this.#launches.set(name, launch)
@@ -202,6 +210,21 @@ export class Field {
     return this.exclusive(name, () => (this.isRunning(name) ? Promise.resolve(undefined) : this.#start(name)))
   }
 
+  /** Starts a newcomer for the first time, and tells everybody its address. Throws what it refuses with. */
+  join(name: string): Promise<void> {
+    return this.exclusive(name, async () => {
+      await startServices(
+        this.files,
+        [this.actor(name)],
+        () => {},
+        this.#over.signal,
+        started => this.#watch(started),
+      )
+      this.#newcomers.delete(name)
+      this.#recorder.see({ type: 'life', node: name, state: 'ready', code: undefined })
+    })
+  }
+
   /** Stops a process and starts it again. No other fault starts it during `meanwhile`, which may change its files. */
   restart(name: string, meanwhile?: () => unknown): Promise<MupibError | undefined> {
     return this.exclusive(name, async () => {
@@ -212,6 +235,7 @@ export class Field {
 
   async #start(name: string): Promise<MupibError | undefined> {
     this.#over.signal.throwIfAborted()
+    if (this.#newcomers.has(name)) return new MupibError('not_found', `${name} has not joined yet`)
     // each further attempt would hold up the run for as long as a start may take
     if (this.revoked.has(name) && this.#problems.get(name) === 'timeout')
       return new MupibError('certificate_dead', `${name} is revoked`)

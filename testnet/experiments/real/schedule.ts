@@ -23,6 +23,7 @@ const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'revoke',
   'renew',
   'admit',
+  'join',
 ])
 
 /** The stretches of all faults, by when they begin. What would begin after the phase is left out, what would outlast it ends with it. */

@@ -1,7 +1,7 @@
 // What all faults of a real run work on, and what each of them is: something that begins, and that can be ended.
 
 import type { Market } from '../../../load/market.ts'
-import type { WalletShopper } from '../../../load/wallet-shopper.ts'
+import type { PurchaseLoad } from '../../../load/purchase-load.ts'
 import type { SeededRandom } from '../../../shared/random.ts'
 import type { Action, ActionName } from '../../manifest.ts'
 import type { Disks } from '../disks.ts'
@@ -16,7 +16,7 @@ export interface FaultContext {
   readonly recorder: Recorder
   readonly random: SeededRandom
   readonly network: Market
-  readonly honestUsers: readonly WalletShopper[]
+  readonly purchases: PurchaseLoad
   /** The view timeout, in milliseconds. */
   readonly timeoutMs: number
   readonly progress: (line: string) => void

@@ -13,7 +13,8 @@ import type { Begin } from './fault.ts'
  * Copies the wallets of honest users. When the fault ends, each copy whose next token is gone by then is asked to pay, and has to refuse. The
  * originals go on, since a copy can pay again only after ten minutes.
  */
-export const oldWallet: Begin<'oldWallet'> = async ({ honestUsers, field, recorder, random }) => {
+export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder, random }) => {
+  const honestUsers = purchases.honest
   const wallets = honestUsers.map(({ wallet }) => wallet)
   const ending = `.copy-${random.word()}`
   for (const { home } of wallets) await copyStore(home.store, home.store + ending, bytesOfHex(home.network))
