@@ -9,6 +9,7 @@ import { signStatement, statementToJson, verifyStatement } from '../../proto/sta
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { createFinding } from '../evidence/verify.ts'
+import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { signedParts } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
@@ -407,6 +408,35 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     // 7 tokens less a fifth, and the first 2 were paid before
     expect(paid() - before).toBe(4n)
     expect(second.outbox.openTransfers()).toEqual([])
+  })
+
+  it('and no token is called unknown while a lost block with it is being taken up', async () => {
+    const first = await open()
+    const user = await world.user(6)
+    world.net.ledger.isHolding = true
+    await world.buy(first, user, user.tokens)
+    await vi.waitFor(() => expect(world.net.ledger.waitingRecords).toBe(1))
+    await first.close()
+    const second = await world.auditorAt(first.home, createMemoryDatabase(), true)
+    opened.push(second)
+    const peer = { base: await world.serveAuditor(second), name: 'auditor', role: 'auditor' } as const
+    const caller = { identity: user.identity, checks: new CertificateChecks(user.identity.roots), limitMs: 500 }
+    const serial = `bank-${user.tokens[0]!.group.publication}-0`
+    const ask = () => signedCall(caller, peer, 'POST', '/tokens/state', { serials: [serial] })
+    // the auditor hears of the block, but no validator gives it the answer yet
+    let denied = 0
+    for (const validator of world.net.validators)
+      validator.script = (frame, reply) => {
+        if (frame.type !== 'queryRecord') return false
+        denied += 1
+        reply({ type: 'received', digest: frame.digest, state: 'held' })
+        return true
+      }
+    world.net.ledger.release()
+    await vi.waitFor(() => expect(denied).toBeGreaterThan(0))
+    await expect(ask()).rejects.toMatchObject({ code: 'rate_limited' })
+    for (const validator of world.net.validators) validator.script = undefined
+    await expect.poll(ask, { timeout: 10_000 }).toEqual({ states: { [serial]: 'consumed' } })
   })
 
   it.each([
