@@ -378,6 +378,15 @@ describe('a refused block', () => {
     expect(again.state.block).toMatchObject({ number: 1, pending: false })
     expect(names(again.state.block!.payments)).toEqual(['a', 'c'])
   })
+
+  it('Q7: makes two blocks of what one record cannot hold', () => {
+    const wide = (name: string): Event =>
+      present(name, 150, 0, { groups: Array.from({ length: 150 }, (_, at) => `${name}${at}`) })
+    const flush: Event = { type: 'flush', now: 0 }
+    const { state } = run(start(400), wide('a'), flush, wide('b'), refused, flush)
+    expect([names(state.block!.payments), names(state.queue), state.queuedTokens]).toEqual([['a'], ['b'], 150])
+    expect(names(run(state, decide, trust(400)).state.block!.payments)).toEqual(['b'])
+  })
 })
 
 // --- properties over random histories ---

@@ -276,16 +276,21 @@ function refusalOf<P>(
 const isTooMuch = <P>({ blockSize, limit }: UserState<P>, tokens: number, worth: Worth): boolean =>
   tokens >= blockSize || totalOf(worth) >= limitAt(limit, blockSize)
 
-/** Returns whether one record can hold the queue and this payment. */
-function fitsRecord<P>({ queue, queuedTokens }: UserState<P>, { facts }: OpenPayment<P>): boolean {
-  if (queue.length >= limits.blockTransactions || queuedTokens + facts.tokens > limits.blockTokens) return false
-  const before = queue.at(-1)?.facts.groups
-  // a payment's tokens are mostly of the same group as those of the payment before it
-  if (before && facts.groups.every(name => before.includes(name))) return true
-  const names = new Set(facts.groups)
-  for (const queued of queue) for (const name of queued.facts.groups) names.add(name)
-  return names.size <= limits.blockGroups
+/** Returns how many of these payments, from the first on, one record can hold. */
+function fitting(payments: readonly OpenPayment<unknown>[]): number {
+  const names = new Set<string>()
+  let tokens = 0
+  const beyond = payments.findIndex(({ facts }, at) => {
+    tokens += facts.tokens
+    for (const name of facts.groups) names.add(name)
+    return at >= limits.blockTransactions || tokens > limits.blockTokens || names.size > limits.blockGroups
+  })
+  return beyond < 0 ? payments.length : beyond
 }
+
+/** Returns whether one record can hold the queue and this payment. */
+const fitsRecord = <P>({ queue }: UserState<P>, open: OpenPayment<P>): boolean =>
+  fitting([...queue, open]) > queue.length
 
 /** Queues a payment or closes a block with it (Q1). Returns undefined if it has to be held (Q2, Q3). */
 function place<P>(state: UserState<P>, open: OpenPayment<P>): Step<P> | undefined {
@@ -313,9 +318,15 @@ function place<P>(state: UserState<P>, open: OpenPayment<P>): Step<P> | undefine
 
 function close<P>(state: UserState<P>, pending: boolean): Step<P> {
   assert(awaited(state) === undefined, 'one block of a user at a time')
-  const { last, queue: payments, queuedTokens: tokens } = state
+  const { last, queue, queuedTokens } = state
+  // after a refusal (Q7), the queue may be more than one record holds
+  const payments = queue.slice(0, fitting(queue))
+  const tokens = tokensOf(payments)
   const block = { number: last.number + 1, previous: last.digest, pending, tokens, payments }
-  return { state: { ...state, queue: [], queuedTokens: 0, block }, effects: [{ type: 'submit', block }] }
+  return {
+    state: { ...state, queue: queue.slice(payments.length), queuedTokens: queuedTokens - tokens, block },
+    effects: [{ type: 'submit', block }],
+  }
 }
 
 /** Closes a block of what is queued, with nothing pending, if it is time to. */
