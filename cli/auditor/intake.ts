@@ -96,8 +96,9 @@ export class Intake {
     // look it up and accept it in one turn, so that a payment that arrives twice at once counts once
     const lost = this.#lost.find(digest, presented)
     if (!lost && this.#parts.authorizations.known(digest)) return this.#again(digest, presented, vendor)
+    // nobody knows any more when a lost payment was taken, and its own date is the user's choice
     const user = lost
-      ? this.#formerChecks.check(presented.certificate, ['user'], payment.time)
+      ? this.#formerChecks.check(presented.certificate, ['user'], undefined)
       : this.#parts.checks.check(presented.certificate, ['user'], Date.now())
     if (!bytesEqual(user.facts.publicKey, payment.holder))
       refuse('holder_mismatch', `the payment is not of ${user.name}, whose certificate is beside it`, 'certificate')

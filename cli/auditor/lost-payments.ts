@@ -97,7 +97,8 @@ export class LostPayments {
     const facts = factsOf(payment, this.#context.home.members)
     const worth = totalOf(facts.worth)
     const ordered = this.#own('transfer', shown?.transfer, digest)
-    const transfer = ordered && toHex(ordered.statement.payee) === payee ? ordered : undefined
+    const transfer =
+      ordered && [payee, ...vendor.replacedKeys].includes(toHex(ordered.statement.payee)) ? ordered : undefined
     const changes = (): Change[] => [
       keep,
       authorizations.keep(approval),

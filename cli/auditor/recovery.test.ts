@@ -2,17 +2,22 @@
 // wallets, and scripted validators.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { setTimeout as pause } from 'node:timers/promises'
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
+import { renewCertificate } from '../../proto/issuing.ts'
 import { signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
-import { openAccount } from '../testing/bank.ts'
+import { identify, openAccount } from '../testing/bank.ts'
+import { payWith, userKey } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
+import { Auditors } from '../vendor/auditors.ts'
+import { Till } from '../vendor/till.ts'
 import type { Wallet } from '../wallet/wallet.ts'
 import { auditBooks } from './audit.ts'
 import type { Auditor } from './auditor.ts'
@@ -154,3 +159,46 @@ it('an auditor gets back what it had approved, and who waited for it has the tok
   expect(account() - before).toBe(4n)
   expect(await faults(auditor)).toEqual([])
 }, 120_000)
+
+/** Waits until an auditor that has lost its store has so many tokens in its queues again. */
+const queuedAgain = (auditor: Auditor, tokens: number): Promise<void> =>
+  vi.waitFor(() => expect([...auditor.queues.states().values()].map(state => state.queuedTokens)).toEqual([tokens]), {
+    timeout: 15_000,
+    interval: 100,
+  })
+
+it('also from a user who dates payments before its certificate', async () => {
+  await world.auditor(20)
+  const { till } = await world.till('kiosk')
+  const { key, certificate, roots } = await openAccount(world.bank, world.net, 'user', 'alice', 3)
+  const { tokens } = await world.bank.issueFinal({ holder: key.publicKey, count: 3 })
+  await pause(1_100)
+  const issuer = { issuer: roots[0]!, issuerKey: keyOf('authority') }
+  const late = await renewCertificate(certificate, { ...issuer, ...certificate.facts, notBefore: Date.now() })
+  const details = { vendor: 'kiosk', deadline: Date.now() + 5_000 }
+  const payment = payWith(world.net.ledger.network, key, tokens, details, late.facts.notBefore - 1)
+  expect(await till.take({ certificate: late.der, payment })).toMatchObject({ answer: 'delivered' })
+  await queuedAgain(await world.restartAuditor(wipe, true), 3)
+})
+
+it('also from a vendor that has another key by now, and after a reply that somebody has damaged', async () => {
+  await world.auditor(20)
+  const before = await world.till('kiosk')
+  await openAccounts()
+  const wallet = await world.wallet('alice')
+  await wallet.withdraw(3)
+  await buy(wallet, 3n)
+  await before.stop()
+  const auditor = await world.restartAuditor(wipe, true)
+  const { home } = before.till
+  const { key, certificate } = await identify(world.net, 'vendor', 'kiosk', userKey('next'), [
+    toHex(home.key.publicKey),
+  ])
+  const damaged = vi
+    .spyOn(Auditors.prototype, 'present')
+    .mockRejectedValueOnce(new MupibError('bad_signature', 'damaged'))
+  onTestFinished(() => damaged.mockRestore())
+  const till = await Till.open({ home: { ...home, key, certificate, fingerprint: certificate.facts.fingerprint } })
+  world.onClose(() => till.close())
+  await queuedAgain(auditor, 3)
+})

@@ -37,10 +37,10 @@ export class CertificateChecks {
   }
 
   /**
-   * Returns the certificate if a root issued it for one of these roles and it is valid now. Throws `bad_certificate`,
-   * `wrong_role`, `certificate_dead`, `not_admitted`.
+   * Returns the certificate if a root issued it for one of these roles and it is valid now; without `now`, at any
+   * time. Throws `bad_certificate`, `wrong_role`, `certificate_dead`, `not_admitted`.
    */
-  check(der: Uint8Array, roles: readonly Role[], now: number): Certificate {
+  check(der: Uint8Array, roles: readonly Role[], now: number | undefined): Certificate {
     const fingerprint = sha256Hex(der)
     return this.#valid(this.#known.get(fingerprint) ?? this.#parse(der, fingerprint), roles, now)
   }
@@ -55,14 +55,14 @@ export class CertificateChecks {
     return this.#known.get(fingerprint)
   }
 
-  #valid(certificate: Certificate, roles: readonly Role[], now: number): Certificate {
+  #valid(certificate: Certificate, roles: readonly Role[], now: number | undefined): Certificate {
     const { name, role, facts } = certificate
     if (!roles.includes(role))
       throw new MupibError('wrong_role', `${name} is ${role} where ${roles.join(' or ')} may act`, {
         field: 'certificate',
       })
     this.#checkMember(facts.fingerprint, role, name)
-    if (now < facts.notBefore || now > facts.notAfter)
+    if (now !== undefined && (now < facts.notBefore || now > facts.notAfter))
       throw new MupibError('certificate_dead', `the certificate of ${name} is not valid now`, {
         field: 'certificate',
         hint: 'have it renewed: mupib authority issue NAME --public-key KEY',
