@@ -12,6 +12,7 @@ import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
+import { unsignedPayment } from '../shared/payment.ts'
 import type { Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
 import { newestTransfer, paidTransfers } from './paid-transfers.ts'
@@ -151,13 +152,23 @@ export async function recoverBlock(
   const known = (await store.openPayments(user)).filter(payment => payloads.has(payment.digest))
   const terms = record.terms ?? store.user(user)?.terms
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
+  const isSigned = transactions.map(({ payload, signature }) => verifyPayload(payload, record.user, signature))
   const ruled = transactions.flatMap((transaction, at) => {
-    // A thief's block shows no approval: nobody is paid for more than the tokens bring.
+    // A thief's block shows no approval: nobody is paid for more than the user has given up.
     const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
+    // The verdict decided the pending payment. The others had been approved, whatever happened to their tokens.
     const isPending = isUnpromised || (record.pending && at === transactions.length - 1)
-    return ruleOn(context, parts, paid, { transaction, isPending, known, number, time })
+    const answer: Answer =
+      isUnpromised && !isSigned[at]
+        ? { answer: 'declined', reason: 'block_invalid', block: number }
+        : isPending
+          ? pendingAnswer(transaction, number)
+          : { answer: 'approved', block: number }
+    return ruleOn(context, parts, paid, { transaction, known, answer: { ...answer, notBefore: time } })
   })
-  const changes = [...ruled, parts.settling.book({ user, number, record: digest, height, transactions })]
+  const block = { user, number, record: digest, height, transactions }
+  // no bank pays for a block with an unsigned payment
+  const changes = [...ruled, parts.settling.book(block, unsignedPayment(transactions, record.user) === undefined)]
   return {
     operations: [
       ...store.putBlock(user, {
@@ -168,7 +179,7 @@ export async function recoverBlock(
       ...record.transactions.flatMap(({ time: signedAt }, at) => {
         const { payload, signature } = transactions[at]!
         // a wallet that is shown a made-up payment as its newest pays no more
-        if (!verifyPayload(payload, record.user, signature)) return []
+        if (!isSigned[at]) return []
         return store.payments.putMark(record.user, { digest: payload, time: signedAt, signature })
       }),
       ...known.map(({ sequence }) => store.dropOpenPayment(user, sequence)),
@@ -187,31 +198,23 @@ export async function recoverBlock(
   }
 }
 
-/** Returns the authorization that a lost block implies for one of its payments. */
+/** What a lost block implies for one of its payments. */
+interface Implied {
+  readonly transaction: TransactionVerdict
+  /** The block's payments that the store has. */
+  readonly known: readonly KeptOpenPayment[]
+  readonly answer: Answer & { readonly notBefore: number }
+}
+
+/** Gives a payment of a lost block its answer, unless it has a final one, and settles it. */
 function ruleOn(
   { store, home, money }: Context,
   { authorizations, settling }: RulingParts,
   paid: Paid,
-  {
-    transaction,
-    isPending,
-    known,
-    number,
-    time,
-  }: {
-    readonly transaction: TransactionVerdict
-    readonly isPending: boolean
-    readonly known: readonly KeptOpenPayment[]
-    readonly number: number
-    readonly time: number
-  },
+  { transaction: { payload, tokens }, known, answer }: Implied,
 ): Change[] {
-  const { payload, tokens } = transaction
   if ((store.payments.authorization(payload)?.statement.answer ?? 'pending') !== 'pending') return []
-  // the verdict decided the pending payment; the others had been approved before the block was closed, whatever
-  // happened to their tokens
-  const answer: Answer = isPending ? pendingAnswer(transaction, number) : { answer: 'approved', block: number }
-  const ruling = authorizations.rule(payload, { ...answer, notBefore: time })
+  const ruling = authorizations.rule(payload, answer)
   if (answer.answer !== 'approved' || money.settlement(payload)) return [ruling]
   const transfer = paid.get(payload)
   const payment = transfer ? undefined : known.find(({ digest }) => digest === payload)

@@ -130,8 +130,8 @@ export class Settling {
   }
 
   /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. */
-  book(decided: DecidedBlock): Change {
-    const due = this.#redemptionsOf(decided)
+  book(decided: DecidedBlock, isRedeemable = true): Change {
+    const due = isRedeemable ? this.#redemptionsOf(decided) : []
     return {
       operations: [
         ...this.#putLosses(decided),

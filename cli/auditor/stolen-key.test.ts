@@ -24,7 +24,10 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   const madeUp = Array.from({ length: 50 }, (_, at) => ({ ...user.tokens[0]!, index: 1_000 + at }))
   const [forged, genuine] = [world.pay(user, madeUp), world.pay(user, user.tokens.slice(0, 2))]
   const unsigned = { ...world.pay(user, madeUp, { time: Date.now() + 1e12 }), signature: new Uint8Array(64) }
-  for (const payment of [genuine, forged, unsigned]) decideBlock(world.net.ledger, user.identity.key, [payment])
+  // the ledger consumes its token, but the bank does not pay for it, and it can be spent again
+  const stripped = world.pay(user, user.tokens.slice(2))
+  for (const payment of [genuine, { ...stripped, signature: unsigned.signature }, forged, unsigned])
+    decideBlock(world.net.ledger, user.identity.key, [payment])
   await expect(world.auditorAt(robbed.home, store)).rejects.toMatchObject({ code: 'store_behind' })
 
   const { dir, fingerprint } = robbed.home
@@ -38,10 +41,11 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   world.onClose(() => auditor.close())
 
   const answers: string[] = []
-  for (const payment of [forged, genuine])
+  for (const payment of [forged, stripped, genuine])
     answers.push(said(await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)))
-  expect(answers).toEqual(['declined invalid_tokens', 'approved'])
+  expect(answers).toEqual(['declined invalid_tokens', 'declined block_invalid', 'approved'])
   await auditor.outbox.settled()
   expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(2n)
+  expect(auditor.outbox.openRedemptions()).toEqual([])
   expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
 })

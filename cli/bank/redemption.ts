@@ -6,12 +6,12 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { createAmount } from '../../proto/money.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
+import { unsignedPayment } from '../shared/payment.ts'
 import type { Redemption } from './account-store.ts'
 import { type AccountId, redeemEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
-import { unsignedPayment } from './token-use.ts'
 
 export interface Redeemed extends Omit<Redemption, 'auditor' | 'time'> {
   readonly state: 'redeemed' | 'repeated'

@@ -7,8 +7,6 @@
 //    to the bank if all tokens of a payment are valid (V8).
 import { assert } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { verifyPayload } from '../../proto/token.ts'
-import type { TransactionVerdict } from '../../proto/verdict.ts'
 
 export interface TokenCounts {
   readonly issued: number
@@ -57,16 +55,6 @@ export function unusableOf(use: TokenUse, indices: readonly number[]): number | 
     return false
   })
 }
-
-/** Returns the first payment in a certified block that consumed tokens without its holder's signature (BT4). */
-export const unsignedPayment = (
-  transactions: readonly TransactionVerdict[],
-  holder: Uint8Array,
-): TransactionVerdict | undefined =>
-  transactions.find(
-    ({ payload, signature, tokens }) =>
-      tokens.some(({ use }) => use === 'consumed') && !verifyPayload(payload, holder, signature),
-  )
 
 /** Uses tokens that can be used; `revived` is the number of those booked as expired. */
 export function useTokens(

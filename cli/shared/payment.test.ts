@@ -1,12 +1,19 @@
 import { expect, it } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { payWith, userKey } from '../testing/homes.ts'
-import { claimedTokens, presentedToJson } from './payment.ts'
+import { toJson } from './output.ts'
+import { claimedTokens, presentedFromJson, presentedToJson } from './payment.ts'
+
+const holder = userKey('alice')
+const shared = { bank: 'ab'.repeat(32), publication: 1, value: 1n, issuedAt: 1, payBy: 2, expiry: 3 }
+const token: LooseToken = { group: { ...shared, holder: holder.publicKey }, index: 0, signature: new Uint8Array(64) }
+
+it('no payment is read whose auditor has a name that no store could hold', () => {
+  const json = presentedToJson(payWith('cd'.repeat(32), holder, [token], { auditor: 'x'.repeat(33) }))
+  expect(() => presentedFromJson(JSON.parse(toJson(json)), 'cd'.repeat(32))).toThrow(/name of an auditor/)
+})
 
 it('a payment costs its caller as many checks as it holds tokens', () => {
-  const holder = userKey('alice')
-  const shared = { bank: 'ab'.repeat(32), publication: 1, value: 1n, issuedAt: 1, payBy: 2, expiry: 3 }
-  const token: LooseToken = { group: { ...shared, holder: holder.publicKey }, index: 0, signature: new Uint8Array(64) }
   const payment = payWith('cd'.repeat(32), holder, [token, { ...token, index: 1 }])
   expect(claimedTokens(presentedToJson(payment))).toBe(2)
   for (const nonsense of [undefined, null, 1, { payment: null }, { payment: { tokens: 7 } }])

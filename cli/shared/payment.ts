@@ -5,6 +5,7 @@ import { bytesOfHex, toBase64, toHex } from '../../proto/bytes.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
+import { isName } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
 import {
   groupDigest,
@@ -14,6 +15,7 @@ import {
   TokenHasher,
   verifyPayload,
 } from '../../proto/token.ts'
+import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { FieldReader } from './config.ts'
 import { certificateBytes } from './identity.ts'
 import { informationDigest, informationLimits, type PaymentInformation } from './information.ts'
@@ -175,13 +177,18 @@ export function presentedFromJson(
   fields.end()
   const tokens = tokensFromJson(groups, payment.array('tokens', limits.blockTokens), where, code)
   const signed = {
-    auditor: payment.text('auditor'),
+    auditor: readAuditor(payment),
     time: readTime(payment, 'time'),
     signature: bytesOfHex(payment.hex('signature', 64)),
   }
   payment.end()
   if (tokens.length === 0) throw new MupibError(code, `${where}: a payment without tokens`, { field: 'tokens' })
   return { ...signed, tokens, holder, details, information: informationDigest(network, details) }
+}
+
+function readAuditor(payment: FieldReader): string {
+  const name = payment.text('auditor')
+  return isName(name) ? name : payment.fail('auditor', 'the name of an auditor')
 }
 
 /** A payment as its user sends it to a vendor. */
@@ -288,3 +295,13 @@ export function readSignedParts(value: unknown, auditor: string, holder: Uint8Ar
   if (verifyPayload(digest, holder, signature)) return { digest, time }
   throw new MupibError('bad_signature', `${auditor} shows a payment that this holder did not sign`)
 }
+
+/** Returns the first payment in a certified block that consumed tokens without its holder's signature (BT4). */
+export const unsignedPayment = (
+  transactions: readonly TransactionVerdict[],
+  holder: Uint8Array,
+): TransactionVerdict | undefined =>
+  transactions.find(
+    ({ payload, signature, tokens }) =>
+      tokens.some(({ use }) => use === 'consumed') && !verifyPayload(payload, holder, signature),
+  )
