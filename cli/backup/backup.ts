@@ -3,7 +3,7 @@
 import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
-import { limits } from '../../proto/limits.ts'
+import { readFormerKeys } from '../bank/home.ts'
 import { identityOf, openPartyHome, type PartyHome, readOwnCertificate, runningService } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { besideFile, readConfig, readJson, statOf } from '../shared/files.ts'
@@ -72,7 +72,7 @@ function openAnyHome(file: string): { home: PartyHome; files: readonly string[] 
     .filter(name => config.has(name))
     .map(name => config.text(name))
   named.push(config.text('services', '../services.json'))
-  if (config.has('formerKeys')) named.push(...config.texts('formerKeys', limits.replacedKeys))
+  named.push(...readFormerKeys(config, dirname(file)).map(former => former.file))
   const channels = config.object('channels')
   if (channels.has('file')) named.push(channels.text('file'))
   const absolute = [...named, config.text('store')].find(isAbsolute)

@@ -34,7 +34,7 @@ import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
 import { Issuing, tokensOf } from './issuing.ts'
 import { collectDebts } from './lost-tokens.ts'
-import { openAccount } from './opening.ts'
+import { moveMoney, openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
 import { type Redeemed, type Redeemer, Redemptions } from './redemption.ts'
@@ -198,20 +198,20 @@ export class Bank {
   /**
    * Opens an account for the party of a checked certificate. Repeating it changes nothing. Throws like `openAccount`.
    */
-  openAccount(certificate: Certificate): Promise<AccountWithBalance> {
-    return this.#bringIn(() => openAccount(this.#context, certificate))
+  async openAccount(certificate: Certificate): Promise<AccountWithBalance> {
+    const key = await openAccount(this.#context, certificate)
+    return this.#bringIn(key, () => moveMoney(this.#context, certificate, key))
   }
 
   /**
    * Does the work, and then pays what was waiting for it: tokens and channels of a lost store may need the new
    * account or money.
    */
-  async #bringIn(work: () => Promise<AccountId>): Promise<AccountWithBalance> {
-    const key = await this.#context.books.run(async () => {
-      const account = await work()
+  async #bringIn(key: AccountId, work: () => Promise<void>): Promise<AccountWithBalance> {
+    await this.#context.books.run(async () => {
+      await work()
       // do this in the same turn, before the money can be spent on anything else
       await collectDebts(this.#context)
-      return account
     })
     await this.#channels.backLost()
     return this.account(key)
@@ -244,7 +244,7 @@ export class Bank {
           field: amount === 0n ? 'amount' : 'reference',
         }),
       )
-    return this.#bringIn(async () => {
+    return this.#bringIn(key, async () => {
       if (!this.#context.accounts.account(key)) throw noAccountError(key)
       const draft = this.#context.draft()
       const { outcome } = draft.post(depositEvent({ reference, time: Date.now(), amount }, key))
@@ -253,7 +253,6 @@ export class Bank {
       if (outcome === 'too_large')
         throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
       await this.#context.write(draft.operations)
-      return key
     })
   }
 

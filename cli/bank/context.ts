@@ -38,6 +38,8 @@ export class Context {
   readonly sequences = new Turn()
   /** Balances and the use of tokens change in these turns. */
   readonly books = new Turn()
+  /** Holders of lost tokens are searched in these turns. A turn of `books` may run inside one. */
+  readonly searches = new Turn()
   /** Rejects if the bank cannot continue because a write failed. */
   readonly failed: Promise<never>
   readonly #database: Database
@@ -104,6 +106,7 @@ export class Context {
   async close(): Promise<void> {
     await this.sequences.close()
     await this.books.close()
+    await this.searches.close()
     await this.#database.close()
   }
 }

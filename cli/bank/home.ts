@@ -1,11 +1,11 @@
 // A bank's config.json, in addition to what all parties have: {"lifetime": {"payByMs", "settlementMs"},
-// "redemptionMs", "formerKeys", "policy": {"auditor", "minimumBlockSize"}}.
+// "redemptionMs", "formerKeys": [{"key", "upTo"}], "policy": {"auditor", "minimumBlockSize"}}.
 import { resolve } from 'node:path'
 import { readIdentity } from '../../node/config.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { type ActorHome, openActorHome } from '../shared/actor-home.ts'
-import type { FieldReader } from '../shared/config.ts'
+import { FieldReader } from '../shared/config.ts'
 import { defaultLifetime, type TokenLifetime } from './rules.ts'
 
 const tenYearsMs = 3_650 * 86_400_000
@@ -16,8 +16,11 @@ export interface BankSettings {
   readonly lifetime: TokenLifetime
   /** Time from the expiry of tokens until unspent ones are booked as expired, in milliseconds. */
   readonly redemptionMs: number
-  /** Keys that the bank had before. Only with them can a recovery find out who holds the tokens that they signed. */
-  readonly formerKeys: readonly SigningKey[]
+  /**
+   * Keys that the bank had before. Only with them can a recovery find out who holds the tokens that they signed. `upTo`
+   * is the last publication that the bank made itself: a thief's must not be charged to the holders that they name.
+   */
+  readonly formerKeys: readonly { readonly file: string; readonly key: SigningKey; readonly upTo: number }[]
   /** The auditor whose trust a user needs in order to get tokens. If absent, anybody with an account gets some. */
   readonly policy: { readonly auditor: string; readonly minimumBlockSize: number } | undefined
 }
@@ -32,6 +35,17 @@ function readPolicy(config: FieldReader): BankSettings['policy'] {
   if (auditor === undefined && fields.has('minimumBlockSize')) fields.fail('auditor', 'the name of the auditor to ask')
   fields.end()
   return auditor === undefined ? undefined : { auditor, minimumBlockSize }
+}
+
+/** Reads `formerKeys` of the config in a folder. Throws `bad_config`, `bad_key`. */
+export function readFormerKeys(config: FieldReader, folder: string): BankSettings['formerKeys'] {
+  const listed = config.has('formerKeys') ? config.array('formerKeys', limits.replacedKeys) : []
+  return listed.map(value => {
+    const fields = new FieldReader(value, 'formerKeys', 'bad_config')
+    const [file, upTo] = [fields.text('key'), fields.integer('upTo', 0, Number.MAX_SAFE_INTEGER)]
+    fields.end()
+    return { file, key: readIdentity(resolve(folder, file)).key, upTo }
+  })
 }
 
 /** Opens a bank's home. Throws `bad_config`, `bad_genesis`, `bad_key`, `permission`. */
@@ -49,10 +63,9 @@ export function openBankHome(dir: string): BankHome {
       ),
     }
     fields.end()
-    const files = config.has('formerKeys') ? config.texts('formerKeys', limits.replacedKeys, 'a list of key files') : []
     return {
       lifetime,
-      formerKeys: files.map(file => readIdentity(resolve(folder, file)).key),
+      formerKeys: readFormerKeys(config, folder),
       redemptionMs: config.integer('redemptionMs', 0, tenYearsMs, defaultRedemptionMs),
       policy: readPolicy(config),
     }

@@ -20,7 +20,7 @@ import type { BankRecords, Issued, PaidOrder } from './store.ts'
 import { createTokenUse } from './token-use.ts'
 
 /** Tokens signed between two turns of the event loop. */
-const signedAtOnce = 256
+export const signedAtOnce = 256
 
 type Waiter = PaidOrder & { readonly resolve: () => void; readonly reject: (error: unknown) => void }
 

@@ -8,6 +8,7 @@ import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/test
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
+import { createAmount } from '../../proto/money.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
@@ -16,6 +17,7 @@ import { userKey, writeHome } from '../testing/homes.ts'
 import { dyingAt, kept } from '../testing/party-world.ts'
 import { Bank } from './bank.ts'
 import { openBankHome } from './home.ts'
+import { BankStore } from './store.ts'
 
 const [alice, shop] = [userKey('alice'), userKey('shop')]
 
@@ -46,6 +48,7 @@ const open = (name: string, money: number) => openAccount(bank, net, 'user', nam
 const buy = (holder: SigningKey, count: number) => bank.issueFinal({ holder: holder.publicKey, count })
 const balance = (of: SigningKey): bigint => bank.account(toHex(of.publicKey)).balance
 const faults = async (): Promise<readonly string[]> => (await bank.books()).check.faults
+const unpaid = (publication: number) => expect.stringContaining(`paid for some tokens of publication ${publication},`)
 
 /** Alice pays the shop 6 of 30 through a channel. */
 async function payShop(): Promise<void> {
@@ -61,7 +64,7 @@ it('also if the tokens have expired, and somebody else comes first', async () =>
   await restart(createMemoryDatabase())
   vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60 * 86_400_000)
   await open('somebody', 0)
-  expect(await faults()).toEqual([expect.stringContaining('nobody has paid')])
+  expect(await faults()).toEqual([unpaid(1)])
   await open('alice', 100)
   expect([balance(alice), await faults()]).toEqual([0n, []])
 })
@@ -76,6 +79,28 @@ it('also for a few tokens behind those of somebody who comes later', async () =>
   expect(bought[2].tokens).toMatchObject([{ index: 5 }])
   await restart(copy)
   for (const [name, money] of Object.entries(late)) await open(name, money)
+  expect([balance(alice), await faults()]).toEqual([0n, []])
+})
+
+it('also if the holder has another key by then', async () => {
+  await open('alice', 100)
+  await buy(alice, 100)
+  await restart(createMemoryDatabase())
+  const { certificate, key } = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
+  await bank.openAccount(certificate)
+  await bank.deposit(toHex(key.publicKey), createAmount(100n), 'again')
+  expect([balance(key), await faults()]).toEqual([0n, []])
+})
+
+it('also if the bank dies while the account is opened again', async () => {
+  await open('alice', 100)
+  await buy(alice, 100)
+  const disk = createMemoryDatabase()
+  await restart(disk)
+  vi.spyOn(BankStore.prototype, 'unclaimed').mockRejectedValueOnce(new Error('killed'))
+  await expect(open('alice', 100)).rejects.toThrow('killed')
+  await restart(disk, false)
+  await open('alice', 100)
   expect([balance(alice), await faults()]).toEqual([0n, []])
 })
 
@@ -114,6 +139,8 @@ it('also if the bank has another key by then', async () => {
   const copy = store.snapshot()
   await payShop()
   await buy(alice, 10)
+  // the thief's
+  await buy(alice, 20)
   const seed = seedOfName('next key')
   const { certificate } = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
   admit(net, certificate, 1n)
@@ -124,10 +151,10 @@ it('also if the bank has another key by then', async () => {
   }
   rekey({})
   await restart(copy)
-  expect([balance(shop), await faults()]).toEqual([6n, [expect.stringContaining('formerKeys')]])
-  rekey({ formerKeys: ['key.json'] })
+  expect([balance(shop), await faults()]).toEqual([6n, [unpaid(1), unpaid(2)]])
+  rekey({ formerKeys: [{ key: 'key.json', upTo: 1 }] })
   await restart(copy)
-  expect([balance(alice), await faults()]).toEqual([24n, []])
+  expect([balance(alice), await faults()]).toEqual([24n, [unpaid(2)]])
 })
 
 it('and not for tokens that the copy had signed under a number that went to others', async () => {

@@ -2,41 +2,52 @@
 // sign the tokens again, and only the right holder yields the published hash. The holder pays at once from what the
 // old copy has in the account, and later from what is booked again. Otherwise the same money would buy tokens twice.
 import { randomBytes } from 'node:crypto'
+import { setImmediate } from 'node:timers/promises'
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type SigningKey, signatureBytes } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
 import { groupDigest, signToken, TokenHasher } from '../../proto/token.ts'
+import { stoppedError } from '../shared/turn.ts'
 import { type AccountId, lostPriceEvent, lostRefundEvent } from './accounts.ts'
 import type { Context } from './context.ts'
+import { signedAtOnce } from './issuing.ts'
 import { orderBytes } from './rules.ts'
 import type { Issued } from './store.ts'
 
 type Share = Omit<Issued['shares'][number], 'order'>
 
 /** Finds shares of these holders among the unassigned tokens, and puts the tokens' signatures into `issued`. */
-function findShares(
+async function findShares(
+  { books }: Context,
   { record: { record }, shares, signatures }: Issued,
   accounts: readonly AccountId[],
   key: SigningKey,
-): Share[] {
+): Promise<Share[]> {
   const { network, signer: bank, number: publication, value, issuedAt, payBy, expiry, hashes } = record
   const shared = { bank, publication, value, issuedAt, payBy, expiry }
   const holders = accounts.map(bytesOfHex).map(holder => {
     return { holder, digest: groupDigest(bytesOfHex(network), { ...shared, holder }) }
   })
   const hasher = new TokenHasher()
-  const holds = ({ digest }: (typeof holders)[number], index: number): boolean => {
+  let signed = 0
+  const holds = async ({ digest }: (typeof holders)[number], index: number): Promise<boolean> => {
+    if (++signed % signedAtOnce === 0) await setImmediate()
+    if (books.isClosed) throw stoppedError()
     const signature = signToken(digest, index, key)
     hasher.group(digest)
     const isPublished = bytesEqual(hasher.hash(index, signature), hashes.subarray(index * 32, index * 32 + 32))
     if (isPublished) signatures.set(signature, index * signatureBytes)
     return isPublished
   }
+  const holderAt = async (index: number) => {
+    for (const candidate of holders) if (await holds(candidate, index)) return candidate
+    return undefined
+  }
   const found: Share[] = []
   let from = 0
   for (const known of [...shares, { start: hashes.length / 32, count: 0 }]) {
     for (let at = from, step = 1; at < known.start; ) {
-      const holder = holders.find(candidate => holds(candidate, at))
+      const holder = await holderAt(at)
       if (!holder) {
         // tokens of somebody without an account; with many accounts, only some tokens of each larger share are tried
         at += step
@@ -44,8 +55,8 @@ function findShares(
         continue
       }
       let [start, end] = [at, at + 1]
-      while (start > from && holds(holder, start - 1)) start -= 1
-      while (end < known.start && holds(holder, end)) end += 1
+      while (start > from && (await holds(holder, start - 1))) start -= 1
+      while (end < known.start && (await holds(holder, end))) end += 1
       found.push({ holder: holder.holder, start, count: end - start })
       from = end
       at = end
@@ -56,40 +67,46 @@ function findShares(
   return found
 }
 
-/**
- * Assigns lost tokens to the accounts that hold them, as orders still to be paid. With `opened`, looks only into
- * publications in which that new account has a share. Call it only in a turn of `books`.
- */
-export async function claimLostTokens(context: Context, opened?: AccountId): Promise<void> {
-  const { tokens, home } = context
-  const unclaimed = await tokens.unclaimed()
-  const all = unclaimed.length === 0 ? [] : (await context.accounts.accounts()).map(({ key }) => key)
-  // a store that was empty knows nobody yet
-  if (all.length === 0) return
-  for (const publication of unclaimed) {
-    const { publicKey } = home.members.certificate(tokens.tokenUse(publication)!.bank)!
-    const key = [home.key, ...home.own.formerKeys].find(own => bytesEqual(own.publicKey, publicKey))
-    if (!key) continue
-    if (opened !== undefined && !(await claimShares(context, publication, [opened], key))) continue
-    // the search skips tokens after those of a stranger, so each share that is found may uncover the next
-    while (await claimShares(context, publication, all, key));
-  }
+/** Returns the key with which the bank itself has signed a publication, if it still has it. */
+function keyOf({ home, tokens }: Context, publication: number): SigningKey | undefined {
+  const { publicKey } = home.members.certificate(tokens.tokenUse(publication)!.bank)!
+  const former = home.own.formerKeys.flatMap(({ key, upTo }) => (publication <= upTo ? [key] : []))
+  return [home.key, ...former].find(own => bytesEqual(own.publicKey, publicKey))
 }
 
-/** Returns whether any of these accounts holds unassigned tokens of a publication. */
-async function claimShares(
-  context: Context,
-  publication: number,
-  accounts: readonly AccountId[],
-  key: SigningKey,
-): Promise<boolean> {
+/**
+ * Assigns lost tokens to those who hold them, as orders still to be paid. With `opened`, the keys of a new account's
+ * owner, looks only into publications in which those have a share. This may take long, so call it in no turn of `books`.
+ */
+export function claimLostTokens(context: Context, opened?: readonly AccountId[]): Promise<void> {
+  return context.searches.run(async () => {
+    const unclaimed = await context.tokens.unclaimed()
+    const accounts = unclaimed.length === 0 ? [] : await context.accounts.accounts()
+    const all = [...new Set([...accounts.map(({ key }) => key), ...(opened ?? [])])]
+    // a store that was empty knows nobody yet
+    if (all.length === 0) return
+    for (const publication of unclaimed) {
+      const key = keyOf(context, publication)
+      if (!key) continue
+      // the search skips tokens after those of a stranger, so each share that is found may uncover the next
+      for (let among = opened ?? all; ; among = all) {
+        const issued = context.tokens.publication(publication)!
+        const found = await findShares(context, issued, among, key)
+        if (found.length === 0) break
+        await context.books.run(() => claimShares(context, issued, found))
+      }
+    }
+  })
+}
+
+async function claimShares(context: Context, issued: Issued, found: readonly Share[]): Promise<void> {
   const { tokens } = context
-  const issued = tokens.publication(publication)!
-  const found = findShares(issued, accounts, key)
-  if (found.length === 0) return false
-  const { value, hashes } = issued.record.record
+  const { number: publication, value, hashes } = issued.record.record
   const debts = await tokens.debts()
-  const open = await tokens.openOrders()
+  const holders = new Set(found.map(({ holder }) => toHex(holder)))
+  const orders = (await Promise.all([...holders].map(holder => tokens.ordersOf(holder)))).flat()
+  // an earlier recovery has set aside those whose tokens it did not find
+  const open = orders.filter(order => order.publication === 0 && (order.refusal ?? 'store_behind') === 'store_behind')
   const draft = context.draft()
   const claimed = found.map(share => {
     const account = toHex(share.holder)
@@ -102,7 +119,7 @@ async function claimShares(
       const occasion = { reference: `${account}/${order}`, time: Date.now(), amount: createAmount(amount) }
       draft.mustPost(lostPriceEvent(occasion, 'tokens'))
     } else debts.set(account, (debts.get(account) ?? 0n) + amount)
-    draft.add(...tokens.putOrder({ entry: 0, refusal: undefined, ...paid, ...share, order, amount, publication }))
+    draft.add(...tokens.putOrder({ entry: 0, ...paid, ...share, order, amount, publication, refusal: undefined }))
     return { ...share, order }
   })
   for (const [account, debt] of debts) draft.add(tokens.putDebt(account, debt))
@@ -111,7 +128,6 @@ async function claimShares(
   if (shares.reduce((sum, { count }) => sum + count, 0) === hashes.length / 32)
     draft.add(tokens.dropUnclaimed(publication))
   await context.write(draft.operations)
-  return true
 }
 
 /**

@@ -9,10 +9,16 @@ import type { Context } from './context.ts'
 import { claimLostTokens } from './lost-tokens.ts'
 
 /**
- * Opens an account, or finds it. Call it only in a turn of `books`. Throws `wrong_role`, `conflict`, and `name_taken`
- * if the name belongs to somebody whose key the certificate does not replace.
+ * Opens an account, or finds it, and finds what a lost store had issued to its owner. Throws `wrong_role`, `conflict`,
+ * and `name_taken` if the name belongs to somebody whose key the certificate does not replace.
  */
 export async function openAccount(context: Context, certificate: Certificate): Promise<AccountId> {
+  const key = await context.books.run(() => enter(context, certificate))
+  await claimLostTokens(context, [key, ...certificate.replacedKeys])
+  return key
+}
+
+async function enter(context: Context, certificate: Certificate): Promise<AccountId> {
   const { accounts } = context
   const { name, der, replacedKeys } = certificate
   const role = partyRoles.find(candidate => candidate === certificate.role)
@@ -34,24 +40,29 @@ export async function openAccount(context: Context, certificate: Certificate): P
       accounts.putAccount({ key, name, role, certificate: new Uint8Array(der), openedAt: Date.now() }),
     )
     context.log({ kind: 'account_opened', account: key, name, role })
-    await claimLostTokens(context, key)
   }
-  // not for a certificate that was replaced itself
-  if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
   return key
 }
 
-/** Moves what earlier keys have, and owe, to the newest. */
-async function moveMoney(context: Context, earlier: readonly AccountId[], to: AccountId): Promise<void> {
+/** Moves what earlier keys have, and owe, to a certificate's account. Call it only in a turn of `books`. */
+export async function moveMoney(
+  context: Context,
+  { replacedKeys: earlier }: Certificate,
+  to: AccountId,
+): Promise<void> {
   const { accounts, tokens } = context
+  const { role, name } = accounts.account(to)!
+  // not for a certificate that was replaced itself
+  if (earlier.length === 0 || accounts.accountNamed(role, name) !== to) return
   const debts = await tokens.debts()
   const draft = context.draft()
   const reference = `after entry ${accounts.lastEntry()}`
   let debt = debts.get(to) ?? 0n
   for (const from of earlier) {
-    const [old, { role, name }] = [accounts.account(from), accounts.account(to)!]
-    if (old?.role !== role || old.name !== name) continue
-    const balance = draft.balanceOf(from)
+    // only a lost store may have had it
+    const old = accounts.account(from)
+    if (old && (old.role !== role || old.name !== name)) continue
+    const balance = old ? draft.balanceOf(from) : 0n
     if (balance > 0n)
       draft.mustPost(moveEvent({ reference, time: Date.now(), amount: createAmount(balance) }, from, to))
     debt += debts.get(from) ?? 0n

@@ -41,7 +41,7 @@ export async function recoverIssued(context: Context, client: LedgerClient, retu
   for (const lost of publications) await takeUpPublication(context, lost)
   const given = await lostRecords<Return>(context, client, 'return')
   for (const { signed, kept } of given) await returns.takeUp(signed, kept)
-  await context.books.run(() => claimLostTokens(context))
+  await claimLostTokens(context)
   if (publications.length + given.length > 0)
     context.log({ kind: 'recovered', publications: publications.length, returns: given.length })
 }

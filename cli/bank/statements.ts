@@ -118,7 +118,7 @@ async function readBooks(context: Context): Promise<BooksReport> {
     )
   for (const publication of await tokens.unclaimed())
     faults.push(
-      `nobody has paid for some tokens of publication ${publication}, which a lost store issued: open their holders' accounts again. If an earlier key signed them, name it in formerKeys and recover`,
+      `nobody has paid for some tokens of publication ${publication}, which a lost store issued: open their holders' accounts again. If the bank itself signed them with an earlier key, see formerKeys in docs/operators.md`,
     )
   const sum = total + own.cash + own.tokens + own.expired + own.escrow
   if (sum !== 0n) faults.push(`all balances sum to ${sum}`)
