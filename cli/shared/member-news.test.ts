@@ -129,7 +129,7 @@ describe('a bank that has renewed its certificate', () => {
     await wallet.withdraw(3)
     for (const price of [2n, 1n]) expect((await wallet.pay({ ...newspaper, price })).entry.state).toBe('delivered')
     const file = path.join(world.net.dir, 'alice.json')
-    backUp(wallet, file, undefined)
+    await backUp(wallet, file, undefined)
     await wallet.close()
     await auditor.flush()
     const folder = path.join(world.net.dir, 'users', 'alice-2')

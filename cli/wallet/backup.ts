@@ -16,7 +16,7 @@ import { toJson } from '../shared/output.ts'
 import { groupFromJson, groupToJson } from '../shared/payment.ts'
 import { type Entry, entryFromJson, entryToJson } from './entries.ts'
 import { noTotals, type OwnToken, type TokenState, tokenName } from './rules.ts'
-import type { WalletStore } from './store.ts'
+import { anyIndex, type KeptGroup, type WalletStore } from './store.ts'
 import type { Wallet, WalletSettings } from './wallet.ts'
 
 const backupFormat = 'mupib-wallet/1'
@@ -29,7 +29,8 @@ export interface Backup {
   readonly certificate: Certificate
   readonly seed: Uint8Array
   readonly settings: WalletSettings
-  readonly groups: readonly { readonly group: TokenGroup; readonly proof: unknown }[]
+  /** Also of tokens that are gone, as long as a bank could hand them out again (U7). */
+  readonly groups: readonly KeptGroup[]
   readonly tokens: readonly OwnToken[]
   /** Open orders, payments and returns. */
   readonly entries: readonly Entry[]
@@ -43,20 +44,14 @@ const ivBytes = 12
 const saltBytes = 16
 
 /** Returns the text of a wallet's backup. */
-export function backupText(wallet: Wallet, passphrase?: string): string {
-  const { home, book } = wallet
-  const groups: { group: TokenGroup; proof: unknown; tokens: OwnToken[] }[] = []
-  const byGroup = new Map<TokenGroup, OwnToken[]>()
-  for (const token of book.tokens.values()) {
-    let tokens = byGroup.get(token.group)
-    if (!tokens) {
-      tokens = []
-      byGroup.set(token.group, tokens)
-      const { bank, publication } = token.group
-      groups.push({ group: token.group, proof: book.store.group(bank, publication)!.proof, tokens })
-    }
-    tokens.push(token)
-  }
+export async function backupText({ home, book }: Wallet, passphrase?: string): Promise<string> {
+  const nameOf = ({ bank, publication }: TokenGroup): string => `${bank}-${publication}`
+  const kept = await book.store.groups()
+  const held = new Map(kept.map(({ group }) => [nameOf(group), [] as OwnToken[]]))
+  for (const token of book.tokens.values()) held.get(nameOf(token.group))!.push(token)
+  const groups = kept
+    .map(each => ({ ...each, tokens: held.get(nameOf(each.group))! }))
+    .filter(({ group, tokens }) => tokens.length > 0 || group.expiry > Date.now())
   const content = {
     format: backupFormat,
     createdAt: isoTime(Date.now()),
@@ -65,9 +60,10 @@ export function backupText(wallet: Wallet, passphrase?: string): string {
     certificate: certificateToText(home.certificate),
     seed: toHex(home.seed),
     settings: { ...home.own },
-    publications: groups.map(({ group, proof, tokens }) => ({
+    publications: groups.map(({ group, proof, ranges, tokens }) => ({
       group: groupToJson(group),
       proof,
+      ranges,
       tokens: tokens.map(({ index, signature, state }) => ({ index, signature, ...state })),
     })),
     entries: book.openEntries.map(entryToJson),
@@ -115,6 +111,13 @@ function readToken(value: unknown, group: TokenGroup): OwnToken {
   return { group, index, signature, state }
 }
 
+function readRanges(publication: FieldReader): KeptGroup['ranges'] {
+  const ranges = publication.array('ranges', Number.MAX_SAFE_INTEGER)
+  const isRange = (range: unknown): range is [number, number] =>
+    Array.isArray(range) && range.length === 2 && range.every(Number.isInteger)
+  return ranges.every(isRange) ? ranges : publication.fail('ranges', 'pairs of indices')
+}
+
 /** Parses a backup. Throws `bad_input`, `bad_certificate`. */
 export function readBackup(value: unknown, passphrase?: string): Backup {
   let fields = new FieldReader(value, 'backup', 'bad_input')
@@ -126,11 +129,11 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
     fields.raw('format')
   }
   const network = fields.hex('network', 32)
-  const groups: { group: TokenGroup; proof: unknown }[] = []
+  const groups: KeptGroup[] = []
   const tokens = fields.array('publications', Number.MAX_SAFE_INTEGER).flatMap(publication => {
     const part = new FieldReader(publication, 'backup: publication', 'bad_input')
     const group = groupFromJson(part.raw('group'), 'backup')
-    groups.push({ group, proof: part.raw('proof') })
+    groups.push({ group, proof: part.raw('proof'), ranges: part.has('ranges') ? readRanges(part) : anyIndex })
     const rows = part.array('tokens', Number.MAX_SAFE_INTEGER).map(token => readToken(token, group))
     part.end()
     return rows
@@ -162,7 +165,7 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
 export async function fillStore(store: WalletStore, backup: Backup, now: number): Promise<void> {
   const { groups, tokens, entries, createdAt } = backup
   const operations: WriteOp[] = [
-    ...groups.map(({ group, proof }) => store.putGroup({ group, proof, ranges: [] })),
+    ...groups.map(group => store.putGroup(group)),
     ...tokens.map(token => store.putChange({ name: tokenName(token), token, state: token.state })),
     ...entries.flatMap(entry => store.putEntry(entry)),
     store.putTotals({ ...noTotals, received: tokens.length }),

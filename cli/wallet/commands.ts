@@ -278,7 +278,7 @@ function addBackup(user: Command): void {
       .action((file: string, options: UserOptions & { passphraseFile?: string }, command: Command) =>
         withWallet(command, options, async (wallet, output) => {
           const { backUp } = await operationsModule()
-          output.result(backUp(wallet, file, options.passphraseFile), shown)
+          output.result(await backUp(wallet, file, options.passphraseFile), shown)
         }),
       ),
     'mupib user backup alice.json --passphrase-file secret.txt --user alice',

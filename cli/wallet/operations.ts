@@ -104,9 +104,13 @@ function passphraseOf(file: string | undefined): string | undefined {
 }
 
 /** Writes a backup that only its owner can read. Throws `bad_input` if the file exists. */
-export function backUp(wallet: Wallet, file: string, passphraseFile: string | undefined): Record<string, unknown> {
+export async function backUp(
+  wallet: Wallet,
+  file: string,
+  passphraseFile: string | undefined,
+): Promise<Record<string, unknown>> {
   if (statOf(file)) throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another file' })
-  writeAtomic(file, backupText(wallet, passphraseOf(passphraseFile)), 0o600)
+  writeAtomic(file, await backupText(wallet, passphraseOf(passphraseFile)), 0o600)
   const { tokens, openEntries } = wallet.book
   return { file, tokens: tokens.size, open: openEntries.length, encrypted: passphraseFile !== undefined }
 }

@@ -357,7 +357,7 @@ describe('a restored wallet', () => {
     const wallet = await world.wallet('alice', 10)
     await wallet.withdraw(10)
     const file = path.join(world.net.dir, 'alice.json')
-    backUp(wallet, file, undefined)
+    await backUp(wallet, file, undefined)
     // three tokens consumed by a decided block, two in the queue, one returned
     for (const price of [3n, 2n]) expect((await wallet.pay(newspaper('kiosk', price))).entry.state).toBe('delivered')
     await wallet.returnTokens(1)

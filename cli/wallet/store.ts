@@ -21,7 +21,7 @@ export interface KeptGroup {
   readonly group: TokenGroup
   /** That the publication is final, as received from the bank. */
   readonly proof: unknown
-  /** First and last index of the tokens of each withdrawal since the wallet was made or restored. */
+  /** First and last index of the tokens of each withdrawal. */
   readonly ranges: readonly (readonly [first: number, last: number])[]
 }
 
@@ -29,6 +29,14 @@ export interface KeptGroup {
 const encode = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value))
 const decode = (row: Uint8Array): Record<string, unknown> =>
   JSON.parse(Buffer.from(row).toString('utf8')) as Record<string, unknown>
+
+/** Stands for the ranges of an earlier version, which did not keep them. */
+export const anyIndex: KeptGroup['ranges'] = [[0, 0xffff_ffff]]
+
+function decodeGroup(row: Uint8Array): KeptGroup {
+  const { group, proof, ranges = anyIndex } = decode(row)
+  return { group: groupFromJson(group, 'group', 'store_corrupt'), proof, ranges: ranges as KeptGroup['ranges'] }
+}
 
 const stateKinds = ['free', 'unchecked', 'pledged', 'returning'] as const
 
@@ -120,7 +128,7 @@ export class WalletStore {
   async tokens(): Promise<OwnToken[]> {
     const groups = new Map<string, TokenGroup>()
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.walletGroup)))
-      groups.set(toHex(key.subarray(1)), groupFromJson(decode(row).group, 'group', 'store_corrupt'))
+      groups.set(toHex(key.subarray(1)), decodeGroup(row).group)
     const tokens: OwnToken[] = []
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.walletToken))) {
       const reader = new Reader(row)
@@ -134,9 +142,15 @@ export class WalletStore {
   /** Returns undefined unless tokens of the publication have arrived. */
   group(bank: Digest, publication: number): KeptGroup | undefined {
     const row = this.#database.get(actorKey(actorPrefixes.walletGroup, bank, publication))
-    if (!row) return undefined
-    const { group, proof, ranges = [] } = decode(row)
-    return { group: groupFromJson(group, 'group', 'store_corrupt'), proof, ranges: ranges as KeptGroup['ranges'] }
+    return row && decodeGroup(row)
+  }
+
+  /** Returns what is kept of every publication from which tokens have arrived. */
+  async groups(): Promise<KeptGroup[]> {
+    const groups: KeptGroup[] = []
+    for await (const [, row] of this.#database.iterate(actorRange(actorPrefixes.walletGroup)))
+      groups.push(decodeGroup(row))
+    return groups
   }
 
   entry(number: number): Entry | undefined {

@@ -123,13 +123,28 @@ describe('a bank that answers an order with tokens of an earlier one (U7)', () =
     expect(counts(wallet)).toEqual([0, 0, 2])
   })
 
-  it('gets them only unchecked into a restored wallet, which does not know them', async () => {
+  /** Backs a wallet up. Returns what restores it. */
+  async function backedUp(world: PartyWorld, wallet: Wallet): Promise<() => Promise<Wallet>> {
+    const [file, folder] = [path.join(world.net.dir, 'backup.json'), path.join(world.net.dir, 'restored')]
+    await backUp(wallet, file, undefined)
+    return () => restoreWallet(file, folder, world.net.dir, undefined).then(() => world.openWallet(folder))
+  }
+
+  it('nor into a wallet that is restored', async () => {
     const { world, wallet } = await lyingBank()
     await wallet.pay(newspaper())
-    const [file, folder] = [path.join(world.net.dir, 'backup.json'), path.join(world.net.dir, 'restored')]
-    backUp(wallet, file, undefined)
-    await restoreWallet(file, folder, world.net.dir, undefined)
-    const restored = await world.openWallet(folder)
+    const restored = await (await backedUp(world, wallet))()
+    await expect(restored.withdraw(2)).rejects.toThrow(/have come before/)
+  })
+
+  it('and only unchecked into one whose backup is older than they are', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    const restore = await backedUp(world, wallet)
+    const issuing = vi.spyOn(world.bank, 'issueFinal')
+    await wallet.withdraw(2)
+    issuing.mockResolvedValue(await issuing.mock.results[0]!.value)
+    const restored = await restore()
     await restored.withdraw(2)
     expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 2 })
   })
@@ -473,10 +488,10 @@ describe('a restored wallet', () => {
     const file = path.join(world.net.dir, 'alice.json')
     const secret = path.join(world.net.dir, 'secret.txt')
     fs.writeFileSync(secret, 'correct horse\n')
-    expect(backUp(wallet, file, secret)).toMatchObject({ tokens: 6, open: 0, encrypted: true })
+    expect(await backUp(wallet, file, secret)).toMatchObject({ tokens: 6, open: 0, encrypted: true })
     expect(fs.statSync(file).mode & 0o777).toBe(0o600)
     expect(fs.readFileSync(file, 'utf8')).not.toContain(Buffer.from(wallet.home.seed).toString('hex'))
-    expect(() => backUp(wallet, file, undefined)).toThrow(expect.objectContaining({ code: 'bad_input' }))
+    await expect(backUp(wallet, file, undefined)).rejects.toMatchObject({ code: 'bad_input' })
     // spent and returned after the backup, so the copy knows about neither
     const { entry } = await wallet.pay(newspaper())
     await wallet.returnTokens(1)
@@ -516,7 +531,7 @@ describe('a restored wallet', () => {
     kiosk.till.take = () => Promise.reject(new Error('out of order'))
     expect((await wallet.pay(newspaper())).entry.state).toBe('open')
     const file = path.join(world.net.dir, 'alice.json')
-    backUp(wallet, file, undefined)
+    await backUp(wallet, file, undefined)
     await wallet.close()
     const folder = path.join(world.net.dir, 'users', 'alice-2')
     expect(await restoreWallet(file, folder, world.net.dir, undefined)).toMatchObject({ unchecked: 2, open: 1 })
