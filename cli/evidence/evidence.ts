@@ -10,7 +10,7 @@ import { openAuditorHome } from '../auditor/home.ts'
 import { type Asked, addressesOf } from '../node/status.ts'
 import { identityOf, type PartyHome } from '../shared/actor-home.ts'
 import { statOf } from '../shared/files.ts'
-import { call, ownService } from '../shared/http.ts'
+import { call, ownService, replyBytes } from '../shared/http.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { Evidence, VerifiedEvidence } from './claims.ts'
 import { evidenceFormat, evidenceId, evidenceToJson, parseEvidence } from './evidence-file.ts'
@@ -83,7 +83,7 @@ const findingsMax = 4_096
 /** Returns what the reachable validators have kept. Throws `unreachable` if there are none. */
 async function keptByValidators(asked: Asked, network: Digest): Promise<object[]> {
   const answers = await Promise.allSettled(
-    addressesOf(asked).map(http => call<KeptByValidator[]>(http, 'GET', '/evidence')),
+    addressesOf(asked).map(http => call<KeptByValidator[]>(http, 'GET', '/evidence', undefined, replyBytes.long)),
   )
   const lists = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
   const failed = answers.find(answer => answer.status === 'rejected')

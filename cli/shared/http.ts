@@ -115,9 +115,17 @@ async function patiently<T>(
  * Calls a route that is open to anybody, unsigned: `call(run.http, 'GET', '/status')`. Throws the service's error,
  * `unreachable`, `timeout`.
  */
-export function call<T>(base: string, method: Method, path: string, body?: unknown): Promise<T> {
+export function call<T>(
+  base: string,
+  method: Method,
+  path: string,
+  body?: unknown,
+  replyBytesMax: number = replyBytes.usual,
+): Promise<T> {
   const url = new URL(path, base)
-  return patiently({}, async limits => readReply(await send(url, method, {}, bodyOf(body), limits), url, limits))
+  return patiently({ replyBytesMax }, async limits =>
+    readReply(await send(url, method, {}, bodyOf(body), limits), url, limits),
+  )
 }
 
 /**

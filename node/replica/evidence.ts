@@ -9,30 +9,34 @@ import type { NumberReuse } from '../ledger/admission.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { evidenceKey, prefixes, rangeOf } from '../storage/keys.ts'
 
-function keep(content: Record<string, unknown>): WriteOp {
+type Put = Extract<WriteOp, { type: 'put' }>
+
+function keep(content: Record<string, unknown>): Put {
   const value = new Uint8Array(Buffer.from(JSON.stringify(content), 'utf8'))
   return { type: 'put', key: evidenceKey(sha256Hex(value)), value }
 }
 
 // Proofs kept against one party. One is enough; without a limit, a liar could fill everybody's disks.
-const keptOfOne = 64
+const keptOfOne = { proofs: 64, bytes: 64 * 1024 } as const
 
 /** Stores proofs, up to a limit for each party. */
 export class EvidenceKeeper {
-  readonly #kept = new Map<string, Set<string>>()
+  readonly #kept = new Map<string, { readonly ids: Set<string>; bytes: number }>()
 
   /** Opens the keeper and counts what the store already holds. */
   static async open(database: Database): Promise<EvidenceKeeper> {
     const keeper = new EvidenceKeeper()
-    for (const { id, guilty } of await listEvidence(database)) keeper.#note(String(guilty), String(id))
+    for (const { id, ...proof } of await listEvidence(database))
+      keeper.#note(String(proof.guilty), String(id), JSON.stringify(proof).length)
     return keeper
   }
 
   /** Returns false if there are enough proofs against this party. */
-  #note(guilty: string, id: string): boolean {
-    const kept = this.#kept.get(guilty) ?? new Set<string>()
-    if (kept.size >= keptOfOne && !kept.has(id)) return false
-    this.#kept.set(guilty, kept.add(id))
+  #note(guilty: string, id: string, bytes: number): boolean {
+    const kept = this.#kept.get(guilty) ?? { ids: new Set<string>(), bytes: 0 }
+    if (kept.ids.has(id)) return true
+    if (kept.ids.size >= keptOfOne.proofs || kept.bytes >= keptOfOne.bytes) return false
+    this.#kept.set(guilty, { ids: kept.ids.add(id), bytes: kept.bytes + bytes })
     return true
   }
 
@@ -44,13 +48,13 @@ export class EvidenceKeeper {
     return this.#bounded(reuse.signer, keepNumberReuse(reuse))
   }
 
-  #bounded(guilty: string, operation: WriteOp): WriteOp[] {
-    return this.#note(guilty, toHex(operation.key.subarray(1))) ? [operation] : []
+  #bounded(guilty: string, operation: Put): WriteOp[] {
+    return this.#note(guilty, toHex(operation.key.subarray(1)), operation.value.length) ? [operation] : []
   }
 }
 
 /** Stores proof that a validator equivocated: both signed messages in their canonical encodings. */
-function keepEquivocation(evidence: Evidence, nameOf: (validator: number) => string): WriteOp {
+function keepEquivocation(evidence: Evidence, nameOf: (validator: number) => string): Put {
   const [first, second] =
     evidence.type === 'votes'
       ? [encodeVote(evidence.first), encodeVote(evidence.second)]
@@ -60,7 +64,7 @@ function keepEquivocation(evidence: Evidence, nameOf: (validator: number) => str
 }
 
 /** Stores proof that a client signed two records under one number; both are referred to by digest. */
-function keepNumberReuse({ signer, kind, number, first, second }: NumberReuse): WriteOp {
+function keepNumberReuse({ signer, kind, number, first, second }: NumberReuse): Put {
   return keep({ type: 'number_reuse', guilty: signer, role: 'client', kind, number, first, second })
 }
 
