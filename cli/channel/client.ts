@@ -97,6 +97,11 @@ export interface ChannelClientOptions {
   readonly onClaim: (claim: ChannelClaim) => void
   /** Gets every unit that arrives, including those paid for before a restart. */
   readonly onUnit?: (unit: Unit) => void
+  /**
+   * Gets the units of each turn, if any, before the store counts them as served: the vendor sends only the last few again.
+   * Once it has failed it must go on failing, because nothing of that turn was stored.
+   */
+  readonly keep?: (units: readonly Unit[]) => Promise<void>
   /** The vendor broke a rule or refuses something. */
   readonly onFault?: (reason: string) => void
   /** The vendor has said what it holds, and the store lacks none of it. */
@@ -332,6 +337,7 @@ export class ChannelClient {
   }
 
   async #carryOut(effects: readonly ClientEffect[]): Promise<void> {
+    if (this.#options.keep) await this.#options.keep(effects.filter(effect => effect.type === 'content'))
     await this.#persist(effects)
     for (const effect of effects) this.#perform(effect)
   }

@@ -74,14 +74,19 @@ export async function payIn(
   // aborts if the channel is settled or expires, or if what is delivered cannot be written
   const over = new AbortController()
   const file = out === undefined ? undefined : await openUnits(out, chunkBytes, error => over.abort(error))
+  let onUnit = (): void => {}
   const connection = await ChannelConnection.open(channels, channel, multiaddrs, {
     ahead,
-    onUnit: unit => file?.take(unit),
+    ...(file && { keep: file.keep }),
+    onUnit: () => onUnit(),
     onSettled: error => over.abort(error),
   })
+  const { client } = connection
+  // of an interrupted run as well
+  const isServed = (): boolean => client.served === client.made
   const terms = channels.terms(channel)
   const { expiryMarginMs } = channelLimits
-  const run = new Run(connection.client, terms, channel, options)
+  const run = new Run(client, terms, channel, options)
   const ticking = setInterval(() => {
     onProgress(run.progress())
     // an awaited unit may never come, and no later payment is refused before it
@@ -89,7 +94,14 @@ export async function payIn(
   }, 1_000)
   try {
     await run.pay(AbortSignal.any([signal, over.signal]))
-    return run.result(over.signal.aborted ? toMupibError(over.signal.reason).message : null)
+    if (run.progress().paid === 0 && !isServed() && !signal.aborted) {
+      const served = new Promise<void>(resolve => {
+        onUnit = () => isServed() && resolve()
+      })
+      await atMost(lastUnitsMs, served)
+    }
+    if (over.signal.aborted) return run.result(toMupibError(over.signal.reason).message)
+    return run.result(isServed() ? null : `${client.made - client.served} paid units have not arrived`)
   } finally {
     clearInterval(ticking)
     await connection.stop()
@@ -233,7 +245,8 @@ class Run {
 }
 
 interface UnitFile {
-  take(unit: Unit): void
+  /** Resolves once the pieces are on disk. */
+  keep(units: readonly Unit[]): Promise<void>
   close(): Promise<void>
 }
 
@@ -249,11 +262,17 @@ async function openUnits(
 ): Promise<UnitFile> {
   if (chunkBytes === undefined) throw new MupibError('usage', 'this vendor sells no file', { hint: 'leave out --out' })
   const file = await open(out, constants.O_RDWR | constants.O_CREAT)
-  let writing: Promise<unknown> = Promise.resolve()
+  const isOnDisk = (await file.stat()).isFile()
+  const write = async (units: readonly Unit[]): Promise<void> => {
+    for (const { index, content } of units) await file.write(content, 0, content.length, (index - 1) * chunkBytes)
+    if (units.length > 0 && isOnDisk) await file.datasync()
+  }
+  let writing = Promise.resolve()
   return {
-    take({ index, content }) {
-      writing = writing.then(() => file.write(content, 0, content.length, (index - 1) * chunkBytes))
+    keep(units) {
+      writing = writing.then(() => write(units))
       writing.catch(onFailure)
+      return writing
     },
     async close() {
       try {

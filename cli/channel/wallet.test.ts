@@ -1,8 +1,11 @@
 // Channels end to end: a wallet, a till and a bank over real HTTP and real streams, with a ledger. The money is read
 // from the bank.
+import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import * as net from 'node:net'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import * as os from 'node:os'
+import * as path from 'node:path'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { signClose } from '../../proto/channel/claims.ts'
@@ -26,6 +29,7 @@ import { noItem } from './client-rules.ts'
 import { ChannelConnection } from './connection.ts'
 import { closeChannel, openChannel, payChannel, showChannel } from './operations.ts'
 import type { PayOptions } from './paying.ts'
+import { ChannelLedger } from './relays.ts'
 import { ChannelStore, openChannelStore } from './store.ts'
 import { WalletChannels } from './wallet-channels.ts'
 
@@ -389,6 +393,43 @@ describe('a channel of a wallet', () => {
     const channel = await pair.open(100)
     await expect(pair.pay(50, { out: '/dev/full', rate: 100 })).rejects.toThrow(/ENOSPC/)
     expect((await showChannel(pair.whose, channel)).made).toBeLessThan(10)
+  })
+
+  it('delivers what an interrupted run had paid for, even if nothing is left to pay', async () => {
+    const file = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-goods-')), 'goods')
+    onTestFinished(() => fs.rmSync(path.dirname(file), { recursive: true }))
+    fs.writeFileSync(file, randomBytes(64))
+    const pair = await Pair.start({ channels: { ...channelTerms, file, chunkBytes: 16 } })
+    await pair.open(4)
+    // pieces that cannot be written do not count as served
+    await expect(pair.pay(4, { ahead: 4, out: '/dev/full' })).rejects.toThrow(/ENOSPC/)
+    expect(await pair.pay(4, { ahead: 4, out: `${file}.got` })).toMatchObject({ ended: null })
+    expect(fs.readFileSync(`${file}.got`)).toEqual(fs.readFileSync(file))
+  })
+
+  it('is claimed no more once its client has closed it for more than the vendor holds', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(2, { windowMs: 3_000_000 })
+    await pair.pay(1)
+    const claims = vi.spyOn(ChannelLedger.prototype, 'close').mockRejectedValue(new MupibError('claim_low', 'late'))
+    await pair.till.channels!.end(channel)
+    const client = signClose(channel, 'client', 2, openWalletHome(pair.dir).key)
+    await pair.world.bank.channels.close(channel, { form: 'client', index: 2, client })
+    await expect.poll(async () => (await pair.till.channels!.show(channel)).state).toBe('closing')
+    await pair.till.stop()
+    claims.mockClear()
+    await pair.restartTill()
+    await pair.till.channels!.end(channel)
+    expect(claims).not.toHaveBeenCalled()
+  })
+
+  it('is one of no more than 64 that its client has at the vendor', async () => {
+    const pair = await Pair.start()
+    const channels = await WalletChannels.open(openWalletHome(pair.dir), new AbortController().signal)
+    pair.world.onClose(() => channels.close())
+    const open = () => channels.open({ vendor: 'kiosk', payments: 1, suite: 'schnorr', expiresInMs: 3_600_000 })
+    for (let round = 0; round < 8; round++) await Promise.all(Array.from({ length: 8 }, open))
+    await expect(open()).rejects.toThrow(/has 64 channels here/)
   })
 
   it('is offered by one client no more often than a vendor has room for it, and for no longer', async () => {
