@@ -72,11 +72,15 @@ export const statePrefixes = {
 
 /**
  * Returns whether a row is of the kinds that every record adds and none changes, or belongs to tokens that nobody has
- * used yet. Those are written once, and may then lie untouched for months.
+ * used yet. Those are written once, and may then lie untouched for months. `isBeside` tells whether another row is
+ * written with it: a row of uses can become empty again, but comes with its hashes only the first time.
  */
-export function isLastingRow(key: Uint8Array, row: Uint8Array): boolean {
+export function isLastingRow(key: Uint8Array, row: Uint8Array, isBeside: (key: Uint8Array) => boolean): boolean {
   if (key[0] === statePrefixes.uses)
-    return noUses.compare(row, usesHeadBytes, row.length, usesHeadBytes, row.length) === 0
+    return (
+      noUses.compare(row, usesHeadBytes, row.length, usesHeadBytes, row.length) === 0 &&
+      isBeside(key.with(0, statePrefixes.hashes))
+    )
   return key[0] === statePrefixes.decision || key[0] === statePrefixes.hashes || key[0] === statePrefixes.record
 }
 

@@ -361,9 +361,11 @@ describe('V5: consumed or released', () => {
   it('keeps a row of uses among the lasting ones until one of its tokens is used', () => {
     const { world, tokens } = start()
     const key = segmentKey('uses', certificateOf('bank').fingerprint, 1, 0)
-    expect(isLastingRow(key, world.draft.get(key)!)).toBe(true)
+    expect(isLastingRow(key, world.draft.get(key)!, other => world.draft.get(other)!.length % 32 === 0)).toBe(true)
+    // as when released tokens make it empty again
+    expect(isLastingRow(key, world.draft.get(key)!, () => false)).toBe(false)
     judge(world, world.block('alice', [spend('alice', [tokens.at(-1)!])]))
-    expect(isLastingRow(key, world.draft.get(key)!)).toBe(false)
+    expect(isLastingRow(key, world.draft.get(key)!, () => true)).toBe(false)
   })
 
   it('consumes the valid tokens of a return beside invalid ones', () => {

@@ -40,10 +40,13 @@ export interface StateChange {
   readonly pages: ReadonlyMap<number, Page>
 }
 
+/** `isBeside` tells whether another row is part of the same change. */
+type IsLasting = (key: Uint8Array, row: Uint8Array, isBeside: (key: Uint8Array) => boolean) => boolean
+
 /** How much of the state to keep in memory. */
 export interface StateCacheOptions {
   /** Names rows that are expected to stay as they are. They are seldom read soon, so they are cached only once they are. */
-  readonly isLasting?: (key: Uint8Array, row: Uint8Array) => boolean
+  readonly isLasting?: IsLasting
   readonly innerPagesCached?: number
   readonly bucketPagesCached?: number
   readonly rowBytesCached?: number
@@ -53,7 +56,7 @@ const rowOverheadBytes = 200
 
 export class StateBase {
   readonly #database: Database
-  readonly #isLasting: (key: Uint8Array, row: Uint8Array) => boolean
+  readonly #isLasting: IsLasting
   #root: HashText
   readonly #innerPages: LRUCache<number, Page>
   readonly #buckets: LRUCache<number, Page>
@@ -140,8 +143,9 @@ export class StateBase {
    */
   commit({ root, rows, pages }: StateChange): { ops: WriteOp[]; written: () => void } {
     const ops: WriteOp[] = []
+    const isBeside = (key: Uint8Array): boolean => rows.has(toLatin1(key))
     for (const [text, row] of rows) {
-      const isLasting = this.#isLasting(row.key, row.row)
+      const isLasting = this.#isLasting(row.key, row.row, isBeside)
       ops.push({ type: 'put', key: stateRowKey(row.key), value: row.row, isLasting })
       if (isLasting) this.#rows.delete(text)
       else this.#rows.set(text, row)
