@@ -21,6 +21,7 @@
 // C14 Any bank or auditor can submit a channel record, so none can suppress a claim. A random nonce lets a claim that
 //    came too early come again as a new record.
 
+import { toHex } from '../../proto/bytes.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'
 import { checkClaim } from '../../proto/channel/payword.ts'
 import { type ChannelTerms, channelDigest, channelEscrow, verifyChannel } from '../../proto/channel/terms.ts'
@@ -86,7 +87,8 @@ function isSigned(record: ChannelOpen, channel: Digest, bank: Uint8Array): boole
     verifyChannel(channel, 'bank', bank, signatures.bank) &&
     verifyChannel(channel, 'client', terms.client, signatures.client) &&
     verifyChannel(channel, 'vendor', terms.vendor, signatures.vendor)
-  return signatureMemoOf(record).recall(0, hold)
+  // on another branch, the same fingerprint may have been admitted with another key
+  return signatureMemoOf(record).recall(toHex(bank), hold)
 }
 
 /**
@@ -99,11 +101,12 @@ export function checkAhead(
   height: number,
 ): (() => void) | undefined {
   const memo = signatureMemoOf(record)
-  if (memo.known(0) !== undefined) return undefined
   if (record.kind === 'channelOpen') {
-    const bank = signerOf(state, record.terms.bank, height)
-    return bank && (() => isSigned(record, channelDigest(record.terms), bank.certificate.publicKey))
+    const bank = signerOf(state, record.terms.bank, height)?.certificate.publicKey
+    if (!bank || memo.known(toHex(bank)) !== undefined) return undefined
+    return () => isSigned(record, channelDigest(record.terms), bank)
   }
+  if (memo.known(0) !== undefined) return undefined
   const { channel, claim } = record
   const terms = getRow(state, channelTermsRow, channel)
   return terms && (() => proofRefusal({ channel, terms }, claim, memo))

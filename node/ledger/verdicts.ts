@@ -18,7 +18,7 @@
 // V8 A payment's digest names the member that may put it on the ledger; it is computed here with the record's signer.
 //    If all tokens are valid, nobody checks the holder's signature, because that would cost more than everything else
 //    together. It is checked if one of the tokens is presented again.
-import { bytesEqual } from '../../proto/bytes.ts'
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type TokenGroup, verifyPayload, verifyToken } from '../../proto/token.ts'
 import {
@@ -252,7 +252,11 @@ export class Case {
   #isBankSigned({ bankKey }: KnownGroup, token: number, at: number): boolean {
     const { memo, payments } = this.presented
     const digest = this.judgement.hashes.groups[payments.group(token)]!
-    return bankKey !== undefined && memo.recall(at, () => verifyToken(digest, payments.token(token), bankKey))
+    // on another branch, the same fingerprint may have been admitted with another key
+    return (
+      bankKey !== undefined &&
+      memo.recall(`${toHex(bankKey)} ${at}`, () => verifyToken(digest, payments.token(token), bankKey))
+    )
   }
 
   /** V7, for a payment whose tokens are not all valid. */
