@@ -5,6 +5,8 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { Bank } from '../bank/bank.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import type { Identity } from '../shared/identity.ts'
@@ -16,6 +18,7 @@ import { kept } from '../testing/party-world.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { auditBooks } from './audit.ts'
 import type { Auditor } from './auditor.ts'
+import { BankExposure } from './exposure.ts'
 import { booksJson, riskJson, trustFileJson, trustHistoryJson, trustJson, userRiskJson } from './reports.ts'
 
 let world: AuditorWorld
@@ -323,6 +326,25 @@ describe('money', () => {
     await auditor.outbox.askBank()
     await vi.waitFor(() => expect(told.mock.calls.length).toBeGreaterThan(3), { timeout: 20_000 })
     expect([auditor.outbox.openTransfers().length, auditor.outbox.openRedemptions().length]).toEqual([1, 1])
+  })
+
+  it('stays at risk at a bank that confirms one redemption and garbles the next', async () => {
+    await started()
+    const auditor = await open({ withholding: 10_000 })
+    const { redeem } = Bank.prototype
+    const lying = vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('rate_limited', 'later'))
+    for (const user of [await world.user(2), await world.user(3)]) await world.buy(auditor, user, user.tokens)
+    await auditor.queues.flush()
+    const counted = vi.spyOn(BankExposure.prototype, 'add')
+    lying.mockImplementation(async (...given) => {
+      const reply = await redeem.apply(world.bank, given)
+      return {
+        ...reply,
+        results: reply.results.map(one => (one.amount === 3n ? { ...one, amount: 'x' as never } : one)),
+      }
+    })
+    for (let attempt = 0; attempt < 3; attempt++) await auditor.outbox.settled()
+    expect(counted.mock.calls.filter(([, amount]) => amount < 0n)).toEqual([['bank', -2n]])
   })
 
   it('waits for a bank that does not answer', async () => {

@@ -204,26 +204,28 @@ export class Outbox implements Sender {
     await this.#heard(peer, reply.startedAt)
     const time = Date.now()
     const { money, log } = this.#context
-    const redeemed: number[] = []
+    const redeemed: Answered[] = []
     const operations = part.flatMap(({ number, redemption }, at) => {
       const { state, amount } = results[at] ?? {}
       if ((state !== 'redeemed' && state !== 'repeated') || amount === undefined) return []
-      if (BigInt(amount) !== redemption.amount) {
+      if (amount !== String(redemption.amount)) {
         // the claim stays open, because what is certified is due
         const { user, number: block, amount: due } = redemption
         log({ kind: 'redemption_differs', user, block, amount, due })
         this.#redemptions.of(bank).lastFailure = 'redemption_differs'
         return []
       }
-      redeemed.push(number)
-      if (!redemption.isRepeat) this.#banks.add(bank, -redemption.amount)
+      redeemed.push(part[at]!)
       return [
         ...forgettable(this.#redemptions, number).map(n => money.dropOpenRedemption(n)),
-        money.putRedeemed(redemption, { bank, amount: BigInt(amount), time }),
+        money.putRedeemed(redemption, { bank, amount: redemption.amount, time }),
       ]
     })
     await this.#context.write([{ operations }])
-    for (const number of redeemed) done(number)
+    for (const { number, redemption } of redeemed) {
+      if (!redemption.isRepeat) this.#banks.add(bank, -redemption.amount)
+      done(number)
+    }
     if (redeemed.length > 0) this.#transfers.retry()
   }
 
