@@ -105,7 +105,7 @@ export class Intake {
     checkHolder(payment)
     if (!verifyPayload(digest, payment.holder, payment.signature))
       return this.#turnAway('forged_holder_signature', digest, presented, vendor)
-    if (!lost) this.#checkNew(payment)
+    if (!lost?.approval) this.#checkNew(payment)
     this.#parts.queues.introduce(user)
     if (lost) this.#lost.take(digest, lost, presented, this.#keptOf(presented, vendor), vendor)
     else this.#take(digest, presented, vendor)
