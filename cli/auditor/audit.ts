@@ -115,9 +115,12 @@ function consumedOf(auditor: Auditor, user: string, number: number, keys: readon
   const block = auditor.context.store.block(user, number)
   if (!kept || !block) return undefined
   try {
-    const { digest, transactions } = verifyAnswer(kept.answer, auditor.home.network, keys)
+    const { digest, verdict, transactions } = verifyAnswer(kept.answer, auditor.home.network, keys)
     if (digest !== block.record.digest) return undefined
-    const tokens = transactions.flatMap(transaction => transaction.tokens).filter(({ use }) => use === 'consumed')
+    // of a thief's block, only what was settled is in the books
+    const mayBeThiefs = auditor.home.members.isRevoked(verdict.signer)
+    const booked = transactions.filter(({ payload }) => !mayBeThiefs || auditor.context.money.settlement(payload))
+    const tokens = booked.flatMap(transaction => transaction.tokens).filter(({ use }) => use === 'consumed')
     return tokens.reduce((sum, { bank }) => sum + (auditor.home.members.bankOf(bank)?.tokenValue ?? 0n), 0n)
   } catch {
     return undefined

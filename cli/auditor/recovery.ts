@@ -150,7 +150,7 @@ export async function recoverBlock(
   // payments in this block must not go into another one, even if the copy still has them in a queue
   const payloads = new Set(transactions.map(({ payload }) => payload))
   const known = (await store.openPayments(user)).filter(payment => payloads.has(payment.digest))
-  const terms = record.terms ?? store.user(user)?.terms
+  const terms = mayBeThiefs ? (store.user(user)?.terms ?? home.own.terms) : (record.terms ?? store.user(user)?.terms)
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
   const isSigned = transactions.map(({ payload, signature }) => verifyPayload(payload, record.user, signature))
   const ruled = transactions.flatMap((transaction, at) => {

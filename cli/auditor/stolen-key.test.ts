@@ -11,13 +11,14 @@ import { writeKeyFile } from '../shared/files.ts'
 import { AuditorWorld, said } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { kept } from '../testing/party-world.ts'
+import { auditBooks } from './audit.ts'
 import { openAuditorHome } from './home.ts'
 
 it('pays only for what the tokens in the thief’s blocks bring, whatever their dates', async () => {
   const world = await AuditorWorld.start()
   onTestFinished(() => world.close())
   const store = kept(createMemoryDatabase())
-  const robbed = await world.auditor({ withholding: 0 }, store)
+  const robbed = await world.auditor({ withholding: 0, trust: { w0: 6 } }, store)
   const user = await world.user(3)
   await robbed.close()
 
@@ -47,5 +48,8 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   await auditor.outbox.settled()
   expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(2n)
   expect(auditor.outbox.openRedemptions()).toEqual([])
+  expect((await auditBooks(auditor)).checks.filter(({ holds }) => !holds)).toEqual([])
+  // the thief's first block names 100
+  expect(auditor.context.store.user(user.key)!.terms.w0).toBe(6)
   expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
 })
