@@ -264,7 +264,10 @@ async function openUnits(
   const file = await open(out, constants.O_RDWR | constants.O_CREAT)
   const isOnDisk = (await file.stat()).isFile()
   const write = async (units: readonly Unit[]): Promise<void> => {
-    for (const { index, content } of units) await file.write(content, 0, content.length, (index - 1) * chunkBytes)
+    // a disk that is nearly full takes a part, and reports its error only with the rest
+    for (const { index, content } of units)
+      for (let at = 0; at < content.length; )
+        at += (await file.write(content, at, content.length - at, (index - 1) * chunkBytes + at)).bytesWritten
     if (units.length > 0 && isOnDisk) await file.datasync()
   }
   let writing = Promise.resolve()
