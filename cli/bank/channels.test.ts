@@ -366,6 +366,9 @@ describe('reputation', () => {
       code: 'blocked',
       fields: { field: 'client', reputation: 40 },
     })
+    // and so it stays with a new key
+    const next = await identify(net, 'user', bank.account(party.user).name, userKey('next key'), [party.user])
+    expect(await bank.reputation((await bank.openAccount(next.certificate)).key)).toMatchObject({ reputation: 40 })
   })
 
   it('falls by payments that the client signed: 50 is not enough', async () => {

@@ -54,7 +54,7 @@ export class Context {
     this.records = createRecordStore(database)
     this.accounts = new AccountStore(database)
     this.channels = new ChannelStore(database)
-    this.reputations = new ReputationStore(database)
+    this.reputations = new ReputationStore(database, this.accounts)
     this.shares = new LedgerShares(home.genesis)
     this.#database = database
     this.#keys = validatorKeys(home.genesis)

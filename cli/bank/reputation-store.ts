@@ -3,9 +3,11 @@
 // parties of a channel need more than 50.
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { Reader, toHex, Writer } from '../../proto/bytes.ts'
+import { parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
+import type { AccountStore } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 
 /** What a client can be proved to have done, with its number in the store and its cost. */
@@ -46,9 +48,11 @@ const reputationAfter = (findings: readonly Pick<Finding, 'severity'>[]): number
 
 export class ReputationStore {
   readonly #database: Database
+  readonly #accounts: AccountStore
 
-  constructor(database: Database) {
+  constructor(database: Database, accounts: AccountStore) {
     this.#database = database
+    this.#accounts = accounts
   }
 
   /** Stores a finding, once for each kind and channel. Repeating it only changes the time. */
@@ -61,13 +65,22 @@ export class ReputationStore {
     return this.#database.get(actorKey(actorPrefixes.misconduct, key, misconducts[kind].tag, channel)) !== undefined
   }
 
+  /** Returns all keys of the person who has this one. */
+  #keysOf(key: AccountId): Set<AccountId> {
+    const account = this.#accounts.account(key)
+    const newest = account && this.#accounts.account(this.#accounts.accountNamed(account.role, account.name)!)
+    return new Set(newest ? [key, newest.key, ...parseCertificate(newest.certificate).replacedKeys] : [key])
+  }
+
+  /** Returns the reputation of the person who has a key. A new key does not raise it. */
   async of(key: AccountId): Promise<Reputation> {
     const findings: Finding[] = []
-    for await (const [row, value] of this.#database.iterate(actorRange(actorPrefixes.misconduct, key))) {
-      const kind = kindOf(numberOfKey(row.subarray(33, 41)))
-      const channel = toHex(row.subarray(41))
-      findings.push({ kind, channel, severity: misconducts[kind].severity, time: new Reader(value).u64() })
-    }
+    for (const own of this.#keysOf(key))
+      for await (const [row, value] of this.#database.iterate(actorRange(actorPrefixes.misconduct, own))) {
+        const kind = kindOf(numberOfKey(row.subarray(33, 41)))
+        const channel = toHex(row.subarray(41))
+        findings.push({ kind, channel, severity: misconducts[kind].severity, time: new Reader(value).u64() })
+      }
     return { key, reputation: reputationAfter(findings), findings }
   }
 }
