@@ -33,8 +33,8 @@ import { noAccountError } from './errors.ts'
 import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
 import { Issuing, tokensOf } from './issuing.ts'
-import { collectDebts } from './lost-tokens.ts'
-import { moveMoney, openAccount } from './opening.ts'
+import { claimLostTokens, collectDebts } from './lost-tokens.ts'
+import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
 import { type Redeemed, type Redeemer, Redemptions } from './redemption.ts'
@@ -199,8 +199,10 @@ export class Bank {
    * Opens an account for the party of a checked certificate. Repeating it changes nothing. Throws like `openAccount`.
    */
   async openAccount(certificate: Certificate): Promise<AccountWithBalance> {
-    const key = await openAccount(this.#context, certificate)
-    return this.#bringIn(key, () => moveMoney(this.#context, certificate, key))
+    const key = this.accountOf(certificate)
+    // first, so that the account has no money to spend before it is known what it owes
+    await claimLostTokens(this.#context, [key, ...certificate.replacedKeys])
+    return this.#bringIn(key, () => openAccount(this.#context, certificate))
   }
 
   /**

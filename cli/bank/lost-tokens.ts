@@ -93,20 +93,27 @@ export function claimLostTokens(context: Context, opened?: readonly AccountId[])
         const issued = context.tokens.publication(publication)!
         const found = await findShares(context, issued, among, key)
         if (found.length === 0) break
-        await context.books.run(() => claimShares(context, issued, found))
+        await context.books.run(() => claimShares(context, issued, found, opened === undefined))
       }
     }
   })
 }
 
-async function claimShares(context: Context, issued: Issued, found: readonly Share[]): Promise<void> {
+async function claimShares(
+  context: Context,
+  issued: Issued,
+  found: readonly Share[],
+  isRecovery: boolean,
+): Promise<void> {
   const { tokens } = context
   const { number: publication, value, hashes } = issued.record.record
   const debts = await tokens.debts()
   const holders = new Set(found.map(({ holder }) => toHex(holder)))
   const orders = (await Promise.all([...holders].map(holder => tokens.ordersOf(holder)))).flat()
-  // an earlier recovery has set aside those whose tokens it did not find
-  const open = orders.filter(order => order.publication === 0 && (order.refusal ?? 'store_behind') === 'store_behind')
+  // A recovery sets aside the copy's orders whose tokens it does not find. Those that are open after it are new.
+  const open = orders.filter(
+    ({ publication, refusal }) => refusal === 'store_behind' || (isRecovery && publication === 0 && !refusal),
+  )
   const draft = context.draft()
   const claimed = found.map(share => {
     const account = toHex(share.holder)

@@ -6,19 +6,12 @@ import { createAmount } from '../../proto/money.ts'
 import { partyRoles } from './account-store.ts'
 import { type AccountId, moveEvent } from './accounts.ts'
 import type { Context } from './context.ts'
-import { claimLostTokens } from './lost-tokens.ts'
 
 /**
- * Opens an account, or finds it, and finds what a lost store had issued to its owner. Throws `wrong_role`, `conflict`,
- * and `name_taken` if the name belongs to somebody whose key the certificate does not replace.
+ * Opens an account, or finds it. Call it only in a turn of `books`. Throws `wrong_role`, `conflict`, and `name_taken`
+ * if the name belongs to somebody whose key the certificate does not replace.
  */
-export async function openAccount(context: Context, certificate: Certificate): Promise<AccountId> {
-  const key = await context.books.run(() => enter(context, certificate))
-  await claimLostTokens(context, [key, ...certificate.replacedKeys])
-  return key
-}
-
-async function enter(context: Context, certificate: Certificate): Promise<AccountId> {
+export async function openAccount(context: Context, certificate: Certificate): Promise<void> {
   const { accounts } = context
   const { name, der, replacedKeys } = certificate
   const role = partyRoles.find(candidate => candidate === certificate.role)
@@ -41,19 +34,14 @@ async function enter(context: Context, certificate: Certificate): Promise<Accoun
     )
     context.log({ kind: 'account_opened', account: key, name, role })
   }
-  return key
+  // not for a certificate that was replaced itself
+  if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
 }
 
-/** Moves what earlier keys have, and owe, to a certificate's account. Call it only in a turn of `books`. */
-export async function moveMoney(
-  context: Context,
-  { replacedKeys: earlier }: Certificate,
-  to: AccountId,
-): Promise<void> {
+/** Moves what earlier keys have, and owe, to the newest. */
+async function moveMoney(context: Context, earlier: readonly AccountId[], to: AccountId): Promise<void> {
   const { accounts, tokens } = context
   const { role, name } = accounts.account(to)!
-  // not for a certificate that was replaced itself
-  if (earlier.length === 0 || accounts.accountNamed(role, name) !== to) return
   const debts = await tokens.debts()
   const draft = context.draft()
   const reference = `after entry ${accounts.lastEntry()}`
