@@ -371,6 +371,14 @@ describe('reputation', () => {
     expect(await bank.reputation((await bank.openAccount(next.certificate)).key)).toMatchObject({ reputation: 40 })
   })
 
+  it('does not fall by what is signed with a key that was replaced', async () => {
+    const party = await agree()
+    const next = await identify(net, 'user', bank.account(party.user).name, userKey('another key'), [party.user])
+    await bank.openAccount(next.certificate)
+    const evidence = { kind: 'conflicting_payments', terms: party.terms, material: new Uint8Array(0) } as const
+    await expect(bank.reportMisconduct(evidence, party.vendor.publicKey)).rejects.toThrow(/revoked or replaced/)
+  })
+
   it('falls by payments that the client signed: 50 is not enough', async () => {
     const party = await agree()
     const lockKey = lockSuite('schnorr').keyGen(new Uint8Array(32).fill(3))

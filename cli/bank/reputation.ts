@@ -4,7 +4,7 @@ import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { decodeMisconduct, verifyMisconduct } from '../../proto/channel/misconduct.ts'
 import { type ChannelTerms, channelDigest } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
+import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import type { AccountId } from './accounts.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
@@ -42,7 +42,12 @@ export class Reputations {
     const key = toHex(terms.client)
     const channel = channelDigest(terms)
     const { accounts, reputations, home } = this.#context
-    if (!accounts.account(key)) throw noAccountError(key)
+    const account = accounts.account(key)
+    if (!account) throw noAccountError(key)
+    if (account.role !== 'user') throw new MupibError('wrong_role', `${account.name} is no client`, { field: 'terms' })
+    // nobody can tell when a thief has signed something
+    if (accounts.accountNamed('user', account.name) !== key || home.members.isRevoked(sha256Hex(account.certificate)))
+      throw new MupibError('bad_proof', `this key of ${account.name} was revoked or replaced`)
     if (terms.network !== home.network) throw new MupibError('wrong_network', 'a channel of another network')
     if (reputations.has(key, { kind, channel })) return this.of(key)
     if (!this.#proves(evidence, channel, reporter))
