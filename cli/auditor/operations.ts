@@ -166,7 +166,9 @@ export async function withAuditor<T>(output: Output, work: (operations: AuditorO
   const home = openAuditorHome(output.dir)
   if (running) return work(remoteAuditor(home, running.http))
   const { Auditor } = await import('./auditor.ts')
-  output.progress('no auditor runs: this command opens its store and asks the ledger')
+  output.progress(
+    'no auditor runs: this command opens its store and waits for the ledger, which answers only admitted keys',
+  )
   const auditor = await Auditor.open({ home })
   try {
     return await work(await auditorOperations(auditor))

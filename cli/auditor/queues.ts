@@ -261,6 +261,7 @@ export class Queues {
   }
 
   #refused(user: User, number: number, record: Digest, refusal: Refusal): void {
+    const isOfFormerCertificate = user.record?.record.signer !== this.#context.home.fingerprint
     user.record = undefined
     this.#context.log({ kind: 'block_refused', user: user.name, number, record, refusal })
     if (refusal === 'number_used') {
@@ -270,6 +271,8 @@ export class Queues {
       return
     }
     this.#step(user, { type: 'refused', refusal, now: Date.now() })
+    // the next block is signed under the present one, so nobody has to be turned away until an operator flushes
+    if (refusal === 'certificate_dead' && isOfFormerCertificate) this.#step(user, { type: 'flush', now: Date.now() })
   }
 
   #decided(user: User, decided: VerifiedAnswer, latencyMs: number): void {

@@ -13,6 +13,7 @@ import type { KeptBlockBooks } from './money-store.ts'
 import { unitsText } from './risk.ts'
 import { tokensOf, worthOfAll } from './rules.ts'
 import { explain, trustOf } from './trust.ts'
+import { sameTerms } from './trust-book.ts'
 import type { QueueState } from './user-queue.ts'
 
 export type Json = Record<string, unknown>
@@ -223,18 +224,23 @@ export function queueJson(auditor: Auditor, user: string, state: QueueState): Js
 
 /**
  * Returns a user's whole history as a file that `mupib verify` checks. Throws `not_found` if this auditor has no
- * block of the user.
+ * block of the user, and `conflict` if a thief has fixed other terms in the first one.
  */
 export async function trustFileJson(auditor: Auditor, user: string): Promise<Json> {
   const first = auditor.context.store.block(user, 1)
   const history = await auditor.book.history(user)
   if (!first || !history.some(({ record }) => record === first.record.digest))
     throw new MupibError('not_found', `no block of user ${user} was decided for this auditor`)
+  const { terms } = auditor.book.trustState(user)
+  if (!sameTerms(first.record.record.terms!, terms))
+    throw new MupibError('conflict', `the first block of user ${user} has other terms, under a key that was revoked`, {
+      hint: 'the auditor uses its own terms, which no file can prove; "mupib auditor trust USER" shows the result',
+    })
   return {
     format: 'mupib-trust/1',
     network: auditor.home.network,
     user,
-    terms: auditor.book.trustState(user).terms,
+    terms,
     firstRecord: toHex(first.record.bytes),
     steps: history.map(({ proof }) => JSON.parse(proofToJson(proof)) as Json),
   }

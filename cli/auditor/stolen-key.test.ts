@@ -1,7 +1,7 @@
 // An auditor whose key was stolen goes on with a new one, whatever the thief has put on the ledger.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { seedOfName } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -12,7 +12,20 @@ import { AuditorWorld, said } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { kept } from '../testing/party-world.ts'
 import { auditBooks } from './audit.ts'
+import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
+import { trustFileJson } from './reports.ts'
+
+/** Revokes an auditor's key and gives it another. */
+async function rekey(world: AuditorWorld, { dir, fingerprint }: AuditorHome): Promise<AuditorHome> {
+  const seed = seedOfName('next key')
+  const { certificate } = await identify(world.net, 'auditor', 'auditor', signingKeyFromSeed(seed))
+  revoke(world.net, fingerprint)
+  admit(world.net, certificate)
+  writeKeyFile(path.join(dir, 'key.json'), seed)
+  fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
+  return openAuditorHome(dir)
+}
 
 it('pays only for what the tokens in the thief’s blocks bring, whatever their dates', async () => {
   const world = await AuditorWorld.start()
@@ -31,14 +44,7 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
     decideBlock(world.net.ledger, user.identity.key, [payment])
   await expect(world.auditorAt(robbed.home, store)).rejects.toMatchObject({ code: 'store_behind' })
 
-  const { dir, fingerprint } = robbed.home
-  const seed = seedOfName('next key')
-  const { certificate } = await identify(world.net, 'auditor', 'auditor', signingKeyFromSeed(seed))
-  revoke(world.net, fingerprint)
-  admit(world.net, certificate)
-  writeKeyFile(path.join(dir, 'key.json'), seed)
-  fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
-  const auditor = await world.auditorAt(openAuditorHome(dir), store, true)
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
   world.onClose(() => auditor.close())
 
   const answers: string[] = []
@@ -51,5 +57,24 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   expect((await auditBooks(auditor)).checks.filter(({ holds }) => !holds)).toEqual([])
   // the thief's first block names 100
   expect(auditor.context.store.user(user.key)!.terms.w0).toBe(6)
+  await expect(trustFileJson(auditor, user.key)).rejects.toMatchObject({ code: 'conflict' })
   expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
+})
+
+it('submits again by itself what the ledger refuses for the old key', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ trust: { w0: 3 } }, store)
+  const user = await world.user(4)
+  await world.buy(robbed, user, user.tokens.slice(0, 1))
+  for (const validator of world.net.validators) validator.script = frame => frame.type === 'submit'
+  expect((await world.buy(robbed, user, user.tokens.slice(1, 3))).said).toBe('pending')
+  await robbed.close()
+  for (const validator of world.net.validators) validator.script = undefined
+
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store)
+  world.onClose(() => auditor.close())
+  await vi.waitFor(() => expect(auditor.blockAnswer(user.key, 1)).toBeDefined(), { timeout: 10_000 })
+  expect((await world.buy(auditor, user, user.tokens.slice(3))).said).toBe('approved')
 })

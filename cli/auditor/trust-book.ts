@@ -16,7 +16,7 @@ import type { KeptTrust } from './trust-store.ts'
 /** Any auditor can put blocks for invented keys on the ledger, millions a day. */
 const usersInMemory = 100_000
 
-const sameTerms = (a: TrustTerms, b: TrustTerms): boolean =>
+export const sameTerms = (a: TrustTerms, b: TrustTerms): boolean =>
   a.w0 === b.w0 && a.model === b.model && a.rounding === b.rounding
 
 /** A block in a user's history, with its proof. */
