@@ -3,7 +3,7 @@
 
 import { mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { bytesEqual } from '../../proto/bytes.ts'
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -107,11 +107,16 @@ function revocable(home: AuthorityHome, named: string): Certificate {
   const newest = certificates.at(-1)!
   // revoking any certificate revokes the key
   if (certificates.every(({ facts }) => bytesEqual(facts.publicKey, newest.facts.publicKey))) return newest
-  const shown = certificates.map(({ facts }) => `${facts.fingerprint} (from ${isoTime(facts.notBefore)})`).join(', ')
+  const shown = oneOfEachKey(certificates).map(({ facts }) => facts.fingerprint)
   throw new MupibError('usage', `${named} has had several keys`, {
-    hint: `name one by its fingerprint: ${shown}`,
+    hint: `name one by a fingerprint; from the first key to the present one: ${shown.join(', ')}`,
   })
 }
+
+/** Returns the last certificate of each key, in the order of the keys. Revoking it revokes all of them. */
+const oneOfEachKey = (certificates: readonly Certificate[]): Certificate[] => [
+  ...new Map(certificates.map(certificate => [toHex(certificate.facts.publicKey), certificate])).values(),
+]
 
 const validatorError = (name: string): MupibError =>
   new MupibError('wrong_role', `${name} is a validator: genesis names its key, and no record can revoke that`, {
@@ -146,7 +151,8 @@ export async function admit(
         hint: 'name and role are those of the certificate',
       })
   const memberRole = memberRoleOf(role)
-  const tokenValue = readTokenValue(memberRole, options.tokenValue)
+  const before = knownMembers(home).find(member => member.name === name && member.role === 'bank' && role === 'bank')
+  const tokenValue = readTokenValue(memberRole, options.tokenValue ?? before?.tokenValue.toString())
   const decision = await decide(home, admission(certificate, memberRole, tokenValue), asking.limitMs, asking.progress)
   return { name, role, certificate: certificate.facts.fingerprint, ...decided(decision) }
 }
@@ -175,7 +181,9 @@ function readTokenValue(role: 'bank' | 'auditor', value: string | undefined): bi
     return 0n
   }
   if (value === undefined || !/^[1-9][0-9]{0,18}$/.test(value) || BigInt(value) > limits.amount)
-    throw new MupibError('usage', 'a bank needs --token-value, in minor units', { hint: 'for example --token-value 1' })
+    throw new MupibError('usage', 'a new bank needs --token-value, in minor units', {
+      hint: 'for example --token-value 1',
+    })
   return BigInt(value)
 }
 
@@ -326,10 +334,12 @@ export async function issue(
   if (publicKey === undefined) writeKeyFile(keyFile, seed)
   writeAtomic(certificateFile, certificateToPem(certificate))
   const { fingerprint } = certificate.facts
-  const alive = replaced.filter(earlier => earlier.certificate.facts.notAfter > now)
-  // one revocation ends all certificates of a key
-  const oneOfEach = new Map(alive.map(earlier => [keysOf([earlier])[0], earlier.file]))
-  const valid = [...oneOfEach.values()].map(file => `mupib authority revoke ${file} --reason "key replaced"`)
+  const revoked = new Set(replaced.length > 0 ? revokedCertificates(home) : [])
+  const files = new Map(replaced.map(earlier => [earlier.certificate, earlier.file]))
+  const alive = [...files.keys()].filter(({ facts }) => facts.notAfter > now && !revoked.has(facts.fingerprint))
+  const valid = oneOfEachKey(alive).map(
+    earlier => `mupib authority revoke ${files.get(earlier)} --reason "key replaced"`,
+  )
   return {
     name,
     role,

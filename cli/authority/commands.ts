@@ -66,7 +66,7 @@ function addMembership(authority: Command): void {
       .description('admit a bank or an auditor by its certificate (PEM)')
       .option('--role <role>', 'bank or auditor, as a check: the certificate says it')
       .option('--name <name>', 'its name, as a check: the certificate says it')
-      .option('--token-value <amount>', 'what a token of the bank is worth, in minor units')
+      .option('--token-value <amount>', 'what a token of a new bank is worth, in minor units')
       .action(async (certificate: string, options: PlaceOptions & AdmitOptions, command: Command) => {
         const output = outputOf(command)
         const { admit } = await authorityModule()

@@ -115,7 +115,9 @@ export async function withBank<T>(output: Output, work: (operations: BankOperati
   const home = openBankHome(output.dir)
   if (running) return work(remoteBank(home, running.http))
   const { Bank } = await import('./bank.ts')
-  output.progress('no bank runs: this command opens its store and asks the ledger')
+  output.progress(
+    'no bank runs: this command opens its store and waits for the ledger, which answers only admitted keys',
+  )
   const checks = new CertificateChecks(home.roots, home.members)
   const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks) })
   try {

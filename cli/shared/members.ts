@@ -126,6 +126,9 @@ export class Members {
   current(role: MemberRole, name: string, now: number): CertificateFacts {
     const current = this.validOf(this.named(role, name), now).at(-1)
     if (current) return current
-    throw new MupibError('certificate_dead', `the ${role} ${name} has no valid certificate`, { field: 'certificate' })
+    throw new MupibError('certificate_dead', `the ${role} ${name} has no valid certificate`, {
+      field: 'certificate',
+      hint: `wait until it has a new one, or name another ${role} in config.json`,
+    })
   }
 }

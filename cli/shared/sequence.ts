@@ -49,6 +49,6 @@ export function checkAgainstLedger(sequence: OwnSequence, ledger: Head, what: st
   throw new MupibError(
     'store_behind',
     `the ledger holds ${what} up to number ${ledger.number}, this store only up to ${nextInSequence(sequence).number - 1}: it is an old copy`,
-    { hint: 'bring back the newest copy of the store; signing on from this one would sign a number twice' },
+    { hint: 'bring back the newest copy of the store; or, if there is none, start with --recover' },
   )
 }

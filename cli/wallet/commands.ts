@@ -215,7 +215,11 @@ function addRecover(user: Command): void {
         const { outcomes, problem } = await wallet.recover(true)
         const rows = await Promise.all(outcomes.map(outcomeJson))
         const result = { entries: rows, balance: wallet.balance(), ...(problem ? { problem: problem.toJSON() } : {}) }
-        output.result(result, () => `${outcomeTable(rows)}${problem ? `\n${problem.message}` : ''}`)
+        output.result(
+          result,
+          () =>
+            `${outcomeTable(rows)}${problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''}`,
+        )
         const first: Entry | undefined = outcomes.find(
           ({ entry, problem: of }) => of && entry.kind !== 'payment',
         )?.entry
