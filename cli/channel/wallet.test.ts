@@ -442,6 +442,9 @@ describe('a channel of a wallet', () => {
     await expect(offers[16]!()).rejects.toMatchObject({ code: 'rate_limited' })
     // what was accepted before is accepted again, with the same signature
     expect(await offers[3]!()).toEqual(signatures[3])
+    // also when it is too late for new terms like these
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 3_590_000)
+    expect(await offers[3]!()).toEqual(signatures[3])
   })
 
   it('is offered no more often by a client that sends its offers all at once', async () => {
