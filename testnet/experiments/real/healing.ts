@@ -10,7 +10,7 @@ const votingLimitMs = 15_000
  * word that it may vote again. What cannot be put right is told and left.
  */
 export async function bringBack(context: FaultContext, name: string): Promise<void> {
-  const { field, lost, progress } = context
+  const { field, lost, progress, recorder } = context
   await field.resume(name)
   // a store that was refused is refused again
   const known = field.problem(name)
@@ -32,6 +32,8 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
   if (lost.has(name)) return
   const state = await field.untilState(name, ['voting', 'suspended', 'halted'], votingLimitMs)
   if (state !== 'suspended') return
+  // it may be over before the observer has connected again
+  recorder.see({ type: 'life', node: name, state, code: 'needs_rejoin' })
   progress(`${name} lacks votes: it rejoins`)
   await rejoin(context, name)
 }
