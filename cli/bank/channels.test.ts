@@ -373,8 +373,12 @@ describe('reputation', () => {
 
   it('does not fall by what is signed with a key that was replaced', async () => {
     const party = await agree()
+    await bank.openChannel(party)
     const next = await identify(net, 'user', bank.account(party.user).name, userKey('another key'), [party.user])
-    await bank.openAccount(next.certificate)
+    const { key } = await bank.openAccount(next.certificate)
+    await bank.channels.close(party.channel, party.byClient(2))
+    await bank.channels.close(party.channel, party.byVendor(5))
+    expect(await bank.reputation(key)).toMatchObject({ reputation: 100 })
     const evidence = { kind: 'conflicting_payments', terms: party.terms, material: new Uint8Array(0) } as const
     await expect(bank.reportMisconduct(evidence, party.vendor.publicKey)).rejects.toThrow(/revoked or replaced/)
   })

@@ -36,6 +36,7 @@ import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { fundsError, noAccountError } from './errors.ts'
+import { isFormerKey } from './reputation.ts'
 import { checkReputation } from './reputation-store.ts'
 
 const settle: ChannelClaim = { form: 'settle' }
@@ -227,6 +228,7 @@ export class Channels implements ChannelOwner {
   }
 
   #contested(draft: BooksDraft, { channel, terms }: ChannelFile): void {
+    if (isFormerKey(this.#context, toHex(terms.client))) return
     const finding = { kind: 'contested_close', channel, time: Date.now() } as const
     draft.add(this.#context.reputations.put(toHex(terms.client), finding))
     this.#context.log({ kind: 'misconduct', account: toHex(terms.client), what: finding.kind, channel })

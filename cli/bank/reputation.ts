@@ -18,6 +18,15 @@ export interface ReputationEvidence {
   readonly material: Uint8Array
 }
 
+/** Returns whether an account's key was revoked or replaced. What it signs may be a thief's, so it costs no reputation. */
+export function isFormerKey({ accounts, home }: Context, key: AccountId): boolean {
+  const account = accounts.account(key)
+  if (!account) return false
+  return (
+    accounts.accountNamed(account.role, account.name) !== key || home.members.isRevoked(sha256Hex(account.certificate))
+  )
+}
+
 /** Handles evidence against the clients of channels. */
 export class Reputations {
   readonly #context: Context
@@ -45,8 +54,7 @@ export class Reputations {
     const account = accounts.account(key)
     if (!account) throw noAccountError(key)
     if (account.role !== 'user') throw new MupibError('wrong_role', `${account.name} is no client`, { field: 'terms' })
-    // nobody can tell when a thief has signed something
-    if (accounts.accountNamed('user', account.name) !== key || home.members.isRevoked(sha256Hex(account.certificate)))
+    if (isFormerKey(this.#context, key))
       throw new MupibError('bad_proof', `this key of ${account.name} was revoked or replaced`)
     if (terms.network !== home.network) throw new MupibError('wrong_network', 'a channel of another network')
     if (reputations.has(key, { kind, channel })) return this.of(key)
