@@ -140,7 +140,8 @@ export async function recoverBlock(
   const { user, number, digest } = lost
   const [bytes, decided] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
   if (!bytes || !decided) throw new MupibError('unreachable', `no validator has block ${number} of user ${user}`)
-  const { record } = decodeRecord(bytes) as SignedRecord<TokenBlock>
+  const signed = decodeRecord(bytes) as SignedRecord<TokenBlock>
+  const { record } = signed
   const mayBeThiefs = home.members.isRevoked(record.signer)
   if (!mayBeThiefs && record.transactions.some(({ time }) => time > store.recoveredAt()))
     throw new MupibError('store_behind', `the ledger has a block of user ${user} that this auditor did not sign`, {
@@ -153,26 +154,25 @@ export async function recoverBlock(
   const terms = mayBeThiefs ? (store.user(user)?.terms ?? home.own.terms) : (record.terms ?? store.user(user)?.terms)
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
   const isSigned = transactions.map(({ payload, signature }) => verifyPayload(payload, record.user, signature))
-  const ruled = transactions.flatMap((transaction, at) => {
+  const answerTo = (transaction: TransactionVerdict, at: number): Answer => {
     // A thief's block shows no approval: nobody is paid for more than the user has given up.
     const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
+    if (isUnpromised && !isSigned[at]) return { answer: 'declined', reason: 'block_invalid', block: number }
     // The verdict decided the pending payment. The others had been approved, whatever happened to their tokens.
     const isPending = isUnpromised || (record.pending && at === transactions.length - 1)
-    const answer: Answer =
-      isUnpromised && !isSigned[at]
-        ? { answer: 'declined', reason: 'block_invalid', block: number }
-        : isPending
-          ? pendingAnswer(transaction, number)
-          : { answer: 'approved', block: number }
-    return ruleOn(context, parts, paid, { transaction, known, answer: { ...answer, notBefore: time } })
-  })
-  const block = { user, number, record: digest, height, transactions }
+    return isPending ? pendingAnswer(transaction, number) : { answer: 'approved', block: number }
+  }
+  const ruled = transactions.flatMap((transaction, at) =>
+    ruleOn(context, parts, paid, { transaction, known, answer: { ...answerTo(transaction, at), notBefore: time } }),
+  )
   // no bank pays for a block with an unsigned payment
-  const changes = [...ruled, parts.settling.book(block, unsignedPayment(transactions, record.user) === undefined)]
+  const unsigned = transactions.filter((_, at) => !isSigned[at])
+  const isRedeemable = unsignedPayment(unsigned, record.user) === undefined
+  const changes = [...ruled, parts.settling.book({ user, number, record: digest, height, transactions }, isRedeemable)]
   return {
     operations: [
       ...store.putBlock(user, {
-        record: decodeRecord(bytes) as SignedRecord<TokenBlock>,
+        record: signed,
         sequences: known.map(({ sequence }) => sequence),
       }),
       store.putBlockAnswer(user, number, { answer, latencyMs: 0 }),
