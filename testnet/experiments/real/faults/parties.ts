@@ -211,13 +211,12 @@ export const renew: Begin<'renew'> = async (context, { member }) => {
 }
 
 export const admit: Begin<'admit'> = async (context, { member }) => {
-  const { field, network, random } = context
+  const { field, random } = context
   decide(context, member, 'admission', async asking => {
     const { kind, folder } = field.actor(member)
     const out = path.join(folder, `new-${random.word()}`)
     await authority.issue(asking, member, { role: kind === 'bank' ? kind : 'auditor', out, days: 30 })
-    const worth = kind === 'bank' ? { tokenValue: String(network.tokenValue) } : {}
-    const { height } = await authority.admit(asking, path.join(out, 'certificate.pem'), worth)
+    const { height } = await authority.admit(asking, path.join(out, 'certificate.pem'), {})
     field.revoked.delete(member)
     await field.restart(member, () => {
       for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
