@@ -47,3 +47,9 @@ describe('a fair queue', () => {
     await expect(queue.run('a', async () => fails())).rejects.toThrow('no')
   })
 })
+
+it('loses no step that another step of the same party adds', async () => {
+  const queue = new FairQueue(4)
+  const outer = [1, 2].map(value => queue.run('a', () => queue.run('a', () => value)))
+  expect(await Promise.all(outer)).toEqual([1, 2])
+})

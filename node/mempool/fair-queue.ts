@@ -75,9 +75,9 @@ export class FairQueue {
     const end = begun + this.#sliceMs
     while (this.#steps.size > 0 && performance.now() < end) {
       const [party, steps] = this.#steps.entries().next().value!
-      this.#steps.delete(party)
+      // The list stays in its place meanwhile, because a step may add to it.
       if (steps[0]!(end)) steps.shift()
-      if (steps.length > 0) this.#steps.set(party, steps)
+      if (this.#steps.delete(party) && steps.length > 0) this.#steps.set(party, steps)
     }
     const now = performance.now()
     this.#restUntil = now + this.#restShare * (now - begun)
