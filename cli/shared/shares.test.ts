@@ -20,6 +20,12 @@ describe('shares', () => {
     giveBack()
     expect(shares.take('a', 50)).toBeDefined()
   })
+
+  it('still hold for a caller that took nothing twice', () => {
+    const shares = new Shares(100)
+    for (const giveBack of [shares.take('a', 0), shares.take('a', 0)]) giveBack!()
+    expect(shares.take('a', 51)).toBeUndefined()
+  })
 })
 
 describe('a budget', () => {

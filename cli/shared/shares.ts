@@ -15,6 +15,7 @@ export class Shares {
   take(caller: string, amount: number): (() => void) | undefined {
     const held = (this.#held.get(caller) ?? 0) + amount
     if (held > this.#total - this.#sum - amount) return undefined
+    if (amount === 0) return () => {}
     this.#held.set(caller, held)
     this.#sum += amount
     return () => {
@@ -57,9 +58,15 @@ export class Budget {
     const others = this.#sum - this.#counted(own)
     const excess = (2 * own + others) / this.#total
     if (excess > 1) return Math.max(this.#agingMs, Math.ceil(this.#memoryMs * Math.log(excess)))
-    this.#spent.set(caller, own + units)
-    this.#sum = others + this.#counted(own + units)
+    this.charge(caller, units)
     return 0
+  }
+
+  /** Counts units that a caller has used already, within its share or not. */
+  charge(caller: string, units: number): void {
+    const own = this.#spent.get(caller) ?? 0
+    this.#spent.set(caller, own + units)
+    this.#sum += this.#counted(own + units) - this.#counted(own)
   }
 
   /** Returns how much of a caller's usage counts against others: at most the share of a single caller. */
