@@ -86,7 +86,7 @@ function addPartyRoutes(server: FastifyInstance, auditor: Auditor, operations: A
     async request => presentedMaterial(intake.payload(checkDigest(request.params.digest), callerOf(request))),
   )
   // payments concern only their parties, and evidence contains whole payments
-  server.get('/findings', { config: { access: ['self', 'auditor', 'bank', 'authority'] } }, () =>
+  server.get('/findings', { config: { access: ['self', 'auditor', 'bank', 'authority'], isScan: true } }, () =>
     auditor.accusations.all(),
   )
 }

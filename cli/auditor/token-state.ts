@@ -63,19 +63,17 @@ async function tokenStates(
   return states
 }
 
-/** Each serial may be of another publication, whose blocks are looked up. */
-function work(body: unknown): number {
-  const { serials } = (body ?? {}) as { serials?: unknown }
-  return Array.isArray(serials) ? 2 * Math.min(serials.length, limits.blockTokens) : 0
-}
-
 /** Adds `POST /tokens/state`: {serials} → {states: {serial: unknown|queued|consumed}}, for the caller's own tokens. */
 export function addTokenStateRoute(server: FastifyInstance, auditor: Auditor): void {
-  server.post('/tokens/state', { config: { access: ['user'], work }, bodyLimit: bodyLimits.payment }, async request => {
-    const fields = new FieldReader(request.body, 'request', 'bad_input')
-    const serials = fields.array('serials', limits.blockTokens)
-    fields.end()
-    if (!serials.every(serial => typeof serial === 'string')) fields.fail('serials', 'a list of serials')
-    return { states: await tokenStates(auditor, toHex(callerOf(request).facts.publicKey), serials as string[]) }
-  })
+  server.post(
+    '/tokens/state',
+    { config: { access: ['user'], isScan: true }, bodyLimit: bodyLimits.payment },
+    async request => {
+      const fields = new FieldReader(request.body, 'request', 'bad_input')
+      const serials = fields.array('serials', limits.blockTokens)
+      fields.end()
+      if (!serials.every(serial => typeof serial === 'string')) fields.fail('serials', 'a list of serials')
+      return { states: await tokenStates(auditor, toHex(callerOf(request).facts.publicKey), serials as string[]) }
+    },
+  )
 }

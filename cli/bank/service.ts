@@ -2,6 +2,7 @@
 import swagger from '@fastify/swagger'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { bytesEqual, bytesOfHex, fromHex, toHex } from '../../proto/bytes.ts'
+import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../proto/statements.ts'
 import { addMemberRoute } from '../shared/member-routes.ts'
@@ -19,10 +20,22 @@ import { bankSchemas } from './schemas.ts'
 const isOwn = (request: FastifyRequest, bank: Bank): boolean =>
   bytesEqual(callerOf(request).facts.publicKey, bank.home.key.publicKey)
 
+/** Reading the largest publication takes some ten milliseconds. */
+const publicationWork = 100
+
 /** Cost of requests beyond their bytes, in signature checks; signing takes half as long. */
 const workOf = {
-  withdrawal: (body: unknown): number => (body as { count: number }).count / 2,
-  return: (body: unknown): number => (body as { payment: { tokens: readonly unknown[] } }).payment.tokens.length,
+  /** A new order is limited by its price. A repeated one is free, and may share a publication with large ones. */
+  withdrawal:
+    (bank: Bank) =>
+    (body: unknown, { facts }: Certificate): number => {
+      const { order, count } = body as { order: string; count: number }
+      return count / 2 + (bank.hasOrder(facts.publicKey, order) ? publicationWork : 0)
+    },
+  return: (body: unknown): number => {
+    const { groups, payment } = body as { groups: readonly unknown[]; payment: { tokens: readonly unknown[] } }
+    return payment.tokens.length + groups.length * publicationWork
+  },
   transfer: (body: unknown): number => (body as { transfers: readonly unknown[] }).transfers.length,
 } as const
 
@@ -68,8 +81,10 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   server.get('/account', { config: parties, schema: bankSchemas.account }, request =>
     accountToJson(bank.account(accountOf(request))),
   )
-  server.get<{ Querystring: Format }>('/statement', { config: parties, schema: statement }, (request, reply) =>
-    sendStatement(reply, request.query, bank, accountOf(request)),
+  server.get<{ Querystring: Format }>(
+    '/statement',
+    { config: { ...parties, isScan: true }, schema: statement },
+    (request, reply) => sendStatement(reply, request.query, bank, accountOf(request)),
   )
   server.get<{ Params: { key: string }; Querystring: Format }>(
     '/statement/:key',
@@ -78,20 +93,24 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   )
   server.post<{ Body: { order: string; count: number } }>(
     '/withdrawals',
-    { config: { access: ['user'], work: workOf.withdrawal }, schema: withdrawal },
+    { config: { access: ['user'], work: workOf.withdrawal(bank) }, schema: withdrawal },
     async request => {
       const holder = callerOf(request).facts.publicKey
       const handed = await bank.issueFinal({ ...request.body, holder })
       return { order: handed.order, ...handedOutToJson(handed), balance: bank.account(toHex(holder)).balance }
     },
   )
-  server.get('/withdrawals', { config: { access: ['user'] }, schema: bankSchemas.withdrawals }, async request => {
-    const orders = await bank.ordersOf(callerOf(request).facts.publicKey)
-    return { orders: orders.map(({ order, count, publication }) => ({ order, count, publication })) }
-  })
+  server.get(
+    '/withdrawals',
+    { config: { access: ['user'], isScan: true }, schema: bankSchemas.withdrawals },
+    async request => {
+      const orders = await bank.ordersOf(callerOf(request).facts.publicKey)
+      return { orders: orders.map(({ order, count, publication }) => ({ order, count, publication })) }
+    },
+  )
   server.post<{ Body: { serials: readonly string[] } }>(
     '/tokens/state',
-    { config: { access: ['user'] }, schema: bankSchemas.tokenState, bodyLimit: bodyLimits.payment },
+    { config: { access: ['user'], isScan: true }, schema: bankSchemas.tokenState, bodyLimit: bodyLimits.payment },
     async request => ({ states: await bank.tokenStates(callerOf(request).facts.publicKey, request.body.serials) }),
   )
   server.post(
@@ -130,7 +149,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   )
   server.get<{ Querystring: { after?: string; newest?: string } }>(
     '/transfers',
-    { config: { access: ['auditor'] }, schema: bankSchemas.transfers },
+    { config: { access: ['auditor'], isScan: true }, schema: bankSchemas.transfers },
     async request => {
       const { after, newest } = request.query
       const which = { isNewest: newest === '1', ...(after === undefined ? {} : { after }) }

@@ -18,8 +18,11 @@ let server: ReturnType<typeof createServer>
 let bank: Peer
 let mallory: Identity
 let bob: Identity
+/** Ends of the scans that have begun. */
+let scans: ((result: object) => void)[]
 
 beforeEach(async () => {
+  scans = []
   net = await createTestNetwork()
   const identity = await identify(net, 'bank', 'kiosk-bank')
   mallory = await identify(net, 'user', 'mallory')
@@ -32,6 +35,7 @@ beforeEach(async () => {
   server.get('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, () => ({}))
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
   server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
+  server.get('/history', { config: { ...ofUsers, isScan: true } }, () => new Promise(end => scans.push(end)))
   bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'kiosk-bank', role: 'bank' }
 })
 
@@ -64,6 +68,15 @@ function announce(by: Identity | undefined, bytes: number, to: PartyName = bank)
 }
 
 describe('a service', () => {
+  it('scans its store for each caller once at a time, and not for one who has hung up', async () => {
+    await Promise.allSettled([1, 2, 3].map(() => ask(mallory, 'GET', '/history', undefined, 300)))
+    const answered = ask(bob, 'GET', '/history', undefined, 30_000)
+    await until(() => scans.length >= 2)
+    for (const end of scans) end({})
+    await answered
+    expect(scans).toHaveLength(2)
+  })
+
   it('refuses by the headers, and waits for no body', async () => {
     expect(await announce(undefined, 1_000)).toBe('bad_signature')
     expect(await announce({ ...mallory, key: bob.key }, 1_000)).toBe('bad_signature')

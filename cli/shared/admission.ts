@@ -10,6 +10,7 @@ import { parseBounded } from './bounded-json.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { Budget, Shares } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
+import { TurnOfEach } from './turn.ts'
 
 /**
  * Who may call a route: parties with certain roles, the service's own operator (who has its key), or anybody, signed
@@ -21,7 +22,9 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     access?: Access
     /** Returns what a request costs besides its bytes, in units of `capacity.work`. */
-    work?: (body: unknown) => number
+    work?: (body: unknown, caller: Certificate) => number
+    /** Its cost depends on what is stored. Each caller runs one such request at a time, and pays for its duration. */
+    isScan?: boolean
   }
   interface FastifyRequest {
     /** Who signed the request; undefined if nobody did and the route is for anybody. */
@@ -61,6 +64,8 @@ const tooMuch = (what: string): MupibError =>
     retryAfterMs,
   })
 
+const hungUp = (): MupibError => new MupibError('stopped', 'the caller hung up')
+
 export class Admission {
   readonly #identity: Identity
   readonly #checks: CertificateChecks
@@ -68,6 +73,7 @@ export class Admission {
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
   readonly #openRequests = new Shares(capacity.openRequests)
   readonly #bodyBytes = new Shares(capacity.bodyBytes)
+  readonly #scans = new TurnOfEach<string>()
 
   /** `protect` keeps a connection open when others are closed for new ones. */
   constructor(
@@ -105,7 +111,24 @@ export class Admission {
   async admitWork(request: FastifyRequest): Promise<void> {
     const { routeOptions, caller, body } = request
     const { work } = routeOptions.config
-    if (work && caller && !this.#isSelf(caller)) await this.#turn(caller.facts.fingerprint, work(body), request)
+    if (work && caller && !this.#isSelf(caller)) await this.#turn(caller.facts.fingerprint, work(body, caller), request)
+  }
+
+  /** Runs a scan after the caller's earlier ones. One that nobody waits for any more is left out. */
+  async scan<T>(request: FastifyRequest, run: () => T): Promise<T> {
+    const caller = request.caller!
+    if (this.#isSelf(caller)) return run()
+    const { fingerprint } = caller.facts
+    return this.#scans.run(fingerprint, async () => {
+      if (request.raw.socket.destroyed) throw hungUp()
+      await this.#turn(fingerprint, 0, request)
+      const begun = performance.now()
+      try {
+        return await run()
+      } finally {
+        this.#work.charge(fingerprint, ((performance.now() - begun) * capacity.work) / 1_000)
+      }
+    })
   }
 
   /** Returns the caller, if allowed; undefined for an unsigned request that is open to anybody. */
@@ -137,14 +160,14 @@ export class Admission {
       const waitMs = this.#work.spend(caller, units, performance.now())
       if (waitMs === 0) return
       await pause(waitMs, undefined, { ref: false })
-      if (raw.socket.destroyed) throw new MupibError('stopped', 'the caller hung up')
+      if (raw.socket.destroyed) throw hungUp()
     }
   }
 
   /** Reserves part of the caller's share of requests and memory until the reply is sent. */
   #hold(caller: string, bytes: number, { raw }: FastifyReply): void {
     // its reply would never close
-    if (raw.req.socket.destroyed) throw new MupibError('stopped', 'the caller hung up')
+    if (raw.req.socket.destroyed) throw hungUp()
     const endRequest = this.#openRequests.take(caller, 1)
     if (!endRequest) throw tooMuch('open requests')
     const freeBody = this.#bodyBytes.take(caller, bytes)

@@ -96,6 +96,11 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.setReplySerializer(payload => toJson(payload))
   server.addHook('onRequest', (request, reply) => admission.admit(request, reply))
   server.addHook('preHandler', request => admission.admitWork(request))
+  server.addHook('onRoute', route => {
+    const { config, handler } = route
+    if (config?.isScan)
+      route.handler = (request, reply) => admission.scan(request, () => handler.call(server, request, reply))
+  })
   server.addHook('onSend', async (request, reply, payload) => {
     if (request.signed === undefined) return payload
     const body = Buffer.from(typeof payload === 'string' ? payload : '')
