@@ -3,6 +3,7 @@
 import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
+import { isName } from '../../proto/records.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
 import { type CallLimits, call, type Peer, replyBytes, signedCall } from '../shared/http.ts'
@@ -63,6 +64,13 @@ interface HeardOffer {
   readonly heardAt: number
 }
 
+/** Returns which vendor claims to be at an address. Throws `unreachable`, `malformed`. */
+async function nameAt(url: string): Promise<string> {
+  const name = String((await call<{ name?: unknown } | null>(url, 'GET', '/offer'))?.name)
+  if (isName(name)) return name
+  throw new MupibError('malformed', `${url} names no vendor`)
+}
+
 export class Counterparties {
   readonly #home: WalletHome
   readonly #checks: CertificateChecks
@@ -113,7 +121,7 @@ export class Counterparties {
   async offer(vendor: string): Promise<KnownVendor> {
     const url = /^https?:\/\//.test(vendor) ? vendor : serviceNamed(this.#home.servicesFile, vendor, 'vendor').base
     let heard = this.#offers.get(url)
-    if (!heard || performance.now() - heard.heardAt > offerMs) heard = await this.#askOffer(url)
+    if (!heard || performance.now() - heard.heardAt > offerMs) heard = await this.#askOffer(url, vendor)
     // it may have been revoked since
     const { name } = this.#checks.check(heard.certificate, ['vendor'], Date.now())
     if (vendor !== url && vendor !== name)
@@ -126,15 +134,17 @@ export class Counterparties {
     this.#offers.delete(url)
   }
 
-  async #askOffer(url: string): Promise<HeardOffer> {
+  /** Only a signed offer counts, since the wallet pays what it says. */
+  async #askOffer(url: string, wanted: string): Promise<HeardOffer> {
     const heardAt = performance.now()
-    const offer = await call<Record<string, unknown>>(url, 'GET', '/offer')
+    const signer = wanted === url ? await nameAt(url) : wanted
+    const peer = { base: url, name: signer, role: 'vendor' } as const
+    const offer = await this.#ask<Record<string, unknown>>(peer, 'GET', '/offer', undefined)
     const certificate = this.#checks.check(certificateBytes(String(offer.certificate)), ['vendor'], Date.now())
     const { name, facts } = certificate
-    if (offer.name !== name) throw new MupibError('bad_signature', `${url} is the vendor ${name}, not ${offer.name}`)
+    if (signer !== name) throw new MupibError('bad_signature', `${signer} shows the certificate of ${name}`)
     if (bytesEqual(facts.publicKey, this.#home.key.publicKey))
       throw new MupibError('bad_certificate', `${name} has the key of this wallet`)
-    this.#checks.heard(certificate)
     const auditors = Array.isArray(offer.auditors) ? offer.auditors.map(String) : []
     const prices = Object.fromEntries(Object.entries(offer.prices ?? {}).map(([item, price]) => [item, String(price)]))
     const channels = readOfferedChannels(offer.channels)

@@ -326,6 +326,20 @@ describe('a payment that nobody answers', () => {
     expect(counts(wallet)).toEqual([0, 0, 2])
   })
 
+  it("is not made on an offer that somebody else sends with the vendor's certificate", async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(2)
+    const { certificate, roots } = await identify(world.net, 'vendor', 'baker')
+    const between = await identify(world.net, 'user', 'mallory')
+    const server = createServer({ identity: between, checks: new CertificateChecks(roots) })
+    const offer = { name: 'baker', certificate: certificateToText(certificate), bank: 'bank', auditors: ['auditor'] }
+    server.get('/offer', { config: { access: 'anyone' } }, async () => offer)
+    await world.serve('baker', server)
+    await expect(wallet.pay(newspaper('baker'))).rejects.toMatchObject({ code: 'wrong_role' })
+    expect(counts(wallet)).toEqual([2, 0, 0])
+  })
+
   it('is not settled by statements that vendor and auditor did not sign, or that are about another payment', async () => {
     const { world, auditor } = await setUp()
     const wallet = await world.wallet('alice', 10)
