@@ -13,6 +13,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { digestOf } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
+import { createAmount } from '../../proto/money.ts'
 import { createProof, verifyProof } from '../../proto/proof.ts'
 import { type LedgerRecord, signRecord, unnumbered } from '../../proto/records.ts'
 import { createTestChannel, settleClaim, type TestChannel } from '../../proto/testing/channel.ts'
@@ -140,6 +141,14 @@ describe('a channel', () => {
     ])
     expect(await bank.books()).toMatchObject({ own: { escrow: 0n }, check: { holds: true } })
     expect(await bank.openChannel(party)).toMatchObject({ status: { state: 'settled' } })
+  })
+
+  it('stays refused if somebody repeats the request after a deposit', async () => {
+    const party = await agree({ unit: 11n })
+    await expect(bank.openChannel(party)).rejects.toMatchObject({ code: 'insufficient_funds' })
+    await bank.deposit(party.user, createAmount(100_000n), 'more')
+    await expect(bank.openChannel(party)).rejects.toMatchObject({ code: 'insufficient_funds' })
+    await bank.openChannel(await agree({ unit: 11n }, party))
   })
 
   it('is refused where terms, parties or money are not as they must be', async () => {
@@ -381,6 +390,7 @@ describe('reputation', () => {
     expect(await bank.reputation(key)).toMatchObject({ reputation: 100 })
     const evidence = { kind: 'conflicting_payments', terms: party.terms, material: new Uint8Array(0) } as const
     await expect(bank.reportMisconduct(evidence, party.vendor.publicKey)).rejects.toThrow(/revoked or replaced/)
+    await expect(bank.openChannel(await agree({ unit: 1n }, party))).rejects.toMatchObject({ code: 'blocked' })
   })
 
   it('falls by payments that the client signed: 50 is not enough', async () => {

@@ -1,5 +1,6 @@
 // Channels at the bank: holds a client's escrow, and pays out what the ledger certifies, whoever submitted it. See
 // channel-rules.ts and ../channel/escrow/rules.ts for the rules.
+import { LRUCache } from 'lru-cache'
 import type { LedgerClient } from '../../node/client/types.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
@@ -47,6 +48,8 @@ export class Channels implements ChannelOwner {
   readonly #client: LedgerClient
   /** Channels about which the ledger is being asked. */
   readonly #asking = new Set<Digest>()
+  /** A client forgets terms that were refused. Whoever recorded its request must not have them opened after all. */
+  readonly #refusals = new LRUCache<Digest, MupibError>({ max: 10_000 })
   #isRecovered = false
   #isStopped = false
   #timer: NodeJS.Timeout | undefined
@@ -92,13 +95,25 @@ export class Channels implements ChannelOwner {
     const known = channels.file(channel)
     // a repeat gets its old answer, however late it comes, even after the bank's certificate was renewed
     if (known) return known
-    const { terms } = request
     const now = Date.now()
     // any valid certificate of the bank will do; the ledger checks the bank's signature against its key
     const own = home.members.validOf(home.members.named('bank', home.name), now)
     const usable = own.filter(({ publicKey }) => bytesEqual(publicKey, home.key.publicKey))
     const certificates = usable.map(({ fingerprint }) => fingerprint)
     checkOpening(request, { network: home.network, certificates }, now)
+    const refusal = this.#refusals.get(channel)
+    if (refusal) throw refusal
+    try {
+      return await this.#sign(channel, request)
+    } catch (error) {
+      if (error instanceof MupibError) this.#refusals.set(channel, error)
+      throw error
+    }
+  }
+
+  async #sign(channel: Digest, request: OpeningRequest): Promise<ChannelFile> {
+    const { channels, home } = this.#context
+    const { terms } = request
     await this.#checkParty(terms.client, 'client')
     await this.#checkParty(terms.vendor, 'vendor')
     await this.#context.checkUnpledged(toHex(terms.client), channelEscrow(terms))
@@ -125,6 +140,9 @@ export class Channels implements ChannelOwner {
       throw new MupibError('wrong_role', `the ${party} of a channel is a ${role}, not a ${account.role}`, {
         field: party,
       })
+    // nothing that such a key signs can cost reputation
+    if (isFormerKey(this.#context, account.key))
+      throw new MupibError('blocked', `this key of the ${party} was revoked or replaced`, { field: party })
     await checkReputation(reputations, account.key, party)
   }
 
