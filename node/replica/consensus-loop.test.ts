@@ -73,6 +73,21 @@ describe('a turn', () => {
     expect(log).toEqual(['write 1', 'written', 'broadcast'])
   })
 
+  it('does not abandon a block that the core has taken up again', async () => {
+    const abandoned: string[] = []
+    const effects: Effect[] = [
+      { type: 'abandon', digests: [block.digest, zeroDigest] },
+      { type: 'execute', block },
+      send,
+    ]
+    const { loop, until } = loopOver(input => (input === start ? effects : []), {
+      abandon: digests => abandoned.push(...digests),
+    })
+    loop.push(start)
+    await until('broadcast')
+    expect(abandoned).toEqual([zeroDigest])
+  })
+
   it('writes once for all inputs that wait', async () => {
     const { loop, log, until } = loopOver(() => [persist, send])
     loop.push(start, start, start)

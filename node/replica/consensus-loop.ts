@@ -45,6 +45,10 @@ export interface CommitWrite {
 /** Returns whether the certificate of a commit in the same turn may hold a vote that is not on disk yet. */
 const isOwnFinalize = (entry: JournalEntry): boolean => entry.type === 'ownVote' && entry.vote.kind === 'finalize'
 
+/** Returns the effect, changed so that it does not abandon this block. */
+const keeping = (block: Digest, effect: Effect): Effect =>
+  effect.type === 'abandon' ? { ...effect, digests: effect.digests.filter(digest => digest !== block) } : effect
+
 /** An input, with the validator whose stream it came from, if any. */
 interface Received {
   readonly input: Input
@@ -199,7 +203,7 @@ export class ConsensusLoop {
 
   /** Steps through all inputs. Choosing and executing records is synchronous, so the results join the same turn. */
   #stepAll(): Effect[] {
-    const effects: Effect[] = []
+    let effects: Effect[] = []
     const inputs = this.#inputs.splice(0)
     for (let i = 0; i < inputs.length; i++) {
       const { input, origin } = inputs[i]!
@@ -215,6 +219,8 @@ export class ConsensusLoop {
         } else if (effect.type === 'execute') {
           const answer = this.#ports.execute(effect.block)
           if (answer) inputs.push(ownInput(answer))
+          // Blocks are abandoned at the end of the turn, and the core may have taken this one up again before that.
+          effects = effects.map(earlier => keeping(effect.block.digest, earlier))
         }
         effects.push(effect)
       }
