@@ -131,6 +131,20 @@ it('a record that needs new checks in every proposal gets in once its client has
   expect(proposals).toEqual([[], [], all, [], all])
 })
 
+it('a record that costs more checks than was expected keeps no claim out of a proposal', async () => {
+  const ledger = await TestLedger.open(genesis)
+  await submit(ledger, ledger.publication(1))
+  const claimed = claim('auditor')
+  ledger.mempool.add(claimed, 'claims')
+  ledger.mempool.markReady(claimed.digest)
+  const cost = vi
+    .spyOn(Rehearsal.prototype, 'costOf')
+    .mockImplementation(signed => ({ checks: signed === claimed ? 1 : limits.proposalChecks, open: [] }))
+  const proposed = proposal(ledger)
+  cost.mockRestore()
+  expect(proposed).toEqual([claimed.digest])
+})
+
 it('a leader proposes half as much after each view of its own that timed out, never nothing, and as much as before once they do not', async () => {
   const ledger = await TestLedger.open(genesis)
   const records = Array.from({ length: 16 }, () => ledger.publication(1))

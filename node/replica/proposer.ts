@@ -1,6 +1,7 @@
 // Chooses the records that this node proposes as a leader, and how many.
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
+import { channelChecks } from '../../proto/records.ts'
 import { headOf, sequenceOfRecord } from '../ledger/queries.ts'
 import type { Rehearsal } from '../ledger/rehearsal.ts'
 import type { Mempool } from '../mempool/mempool.ts'
@@ -94,21 +95,26 @@ export class Proposer {
     const { executor, mempool, withhold } = this.#options
     const kept: Digest[] = []
     const cutSequences = new Set<string>()
-    let checks = 0
+    // Claims run last, and their deadlines cannot wait for what costs more than was expected.
+    let checks = chosen.reduce((sum, digest) => sum + channelChecks(mempool.get(digest)!.signed.record), 0)
     let open = 0
     for (const digest of chosen) {
       const { signed, sequence } = mempool.get(digest)!
       if (cutSequences.has(sequence)) continue
       const cost = rehearsal.costOf(signed)
       mempool.expect(digest, cost.checks)
-      if (checks + cost.checks > executor.most.checks) break
+      const more = cost.checks - channelChecks(signed.record)
+      if (checks + more > executor.most.checks) {
+        cutSequences.add(sequence)
+        continue
+      }
       const isFree = open + cost.open.length <= openChecksMost
       if (!isFree && !this.#pay(signed.record.signer, cost.open.length, now)) {
         cutSequences.add(sequence)
         withhold(digest)
         continue
       }
-      checks += cost.checks
+      checks += more
       if (isFree) open += cost.open.length
       kept.push(digest)
     }
