@@ -17,7 +17,7 @@ import type { Admission } from '../mempool/admission.ts'
 import type { FairQueue } from '../mempool/fair-queue.ts'
 import { networkLimits } from '../p2p/limits.ts'
 import type { Session, SessionHandlers } from '../p2p/sessions.ts'
-import type { ChainStore, StoredBlock } from '../replica/chain-store.ts'
+import type { ChainStore } from '../replica/chain-store.ts'
 import type { Executor, FinalRecord } from '../replica/executor.ts'
 import type { ClientReply } from '../replica/fault-injection.ts'
 import { answerTo, BlockAnswers } from './answers.ts'
@@ -249,13 +249,13 @@ export class Clients {
     try {
       // blocks that are final but not on disk yet come with the next call
       while (client.follows.get(id) === follow && follow.next <= this.#ports.status().height) {
-        for await (const stored of this.#ports.chain.blocksFrom(follow.next, blocksAtOnce)) {
-          const { height } = stored.block.header
+        const last = Math.min(this.#ports.status().height, follow.next + blocksAtOnce - 1)
+        // No iterator: it would hold on to the store's buffers and files for as long as the client does not read.
+        for (let height = follow.next; height <= last && height === follow.next; height++) {
           if (client.follows.get(id) !== follow) return
-          if (height !== follow.next) break
           // A follower may go through the whole chain, and a client may have several, so they wait their turn like
           // its requests.
-          await this.#ports.inbox.run(client.session.peerId, () => this.#sendFollowed(client, id, follow, stored))
+          await this.#ports.inbox.run(client.session.peerId, () => this.#sendFollowed(client, id, follow, height))
           if (follow.next === height) follow.next++
         }
         if (client.follows.get(id) !== follow) return
@@ -270,8 +270,9 @@ export class Clients {
     }
   }
 
-  async #sendFollowed(client: Client, id: number, follow: Follow, stored: StoredBlock): Promise<void> {
+  async #sendFollowed(client: Client, id: number, follow: Follow, height: number): Promise<void> {
     const { chain } = this.#ports
+    const stored = chain.mustHave(height)
     let block: BlockAnswers | undefined
     for (const [place, digest] of stored.block.records.entries()) {
       const kept = chain.answer(digest)
