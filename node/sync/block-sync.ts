@@ -16,7 +16,7 @@ import type { Commit, Executor } from '../replica/executor.ts'
 import type { SignatureVerifier } from '../replica/signatures.ts'
 import type { WriteOp } from '../storage/database.ts'
 import { recordKey } from '../storage/keys.ts'
-import type { Attempt, Fetcher } from './fetcher.ts'
+import type { Fetcher } from './fetcher.ts'
 
 export interface BlockSyncPorts {
   readonly network: string
@@ -80,24 +80,18 @@ export class BlockSync {
         bytes: Math.min(bytes, runBytes / 2 ** slowness),
       }),
       async (peer, response) => {
-        const attempt = await this.#take(peer, response)
-        if (attempt === 'progress') bytes = 2 * Math.max(bytes, bytesIn(response))
-        return attempt
+        // Never `done`: the target may have moved by the time the fetcher hears of it.
+        if (!(await this.#takeRun(peer, response))) return 'next'
+        bytes = 2 * Math.max(bytes, bytesIn(response))
+        return 'progress'
       },
     )
   }
 
   /**
-   * Handles one run. The next one comes from the next peer, so that none carries the whole load or can hold this node
-   * back.
+   * Returns whether a run moved the tip. The next one comes from the next peer, so that none carries the whole load or
+   * can hold this node back.
    */
-  async #take(peer: number, response: FetchResponse): Promise<Attempt> {
-    const hasMoved = await this.#takeRun(peer, response)
-    if (this.#ports.executor.tip.block.header.view >= this.#target) return 'done'
-    return hasMoved ? 'progress' : 'next'
-  }
-
-  /** Returns whether the run moved the tip. */
   async #takeRun(peer: number, response: FetchResponse): Promise<boolean> {
     let run: Run | undefined
     try {

@@ -140,3 +140,20 @@ it('waits longer for the first bytes although a liar answers at once', async () 
 it('asks a peer that is slow on purpose only once while others answer', async () => {
   expect((await besideLiar('progress', () => false)).filter(peer => peer === 0)).toHaveLength(1)
 })
+
+it('starts a fetch under the same name right after it has found the last one unwanted', async () => {
+  const response = { type: 'certificates', certificates: [] } as const
+  const fetcher = new Fetcher({ request: async () => response, peers: () => [0], blame: () => {}, failed: () => {} })
+  const request = () => ({ type: 'certificates', view: 1 }) as const
+  let isWanted = false
+  let attempts = 0
+  const attempt = (): Attempt => {
+    attempts += 1
+    return 'done'
+  }
+  fetcher.pursue('it', undefined, () => isWanted, request, attempt)
+  isWanted = true
+  fetcher.pursue('it', undefined, () => isWanted, request, attempt)
+  await new Promise(setImmediate)
+  expect(attempts).toBe(1)
+})

@@ -149,12 +149,18 @@ export class Fetcher {
   ): void {
     if (this.#stopped || this.#missing.has(name)) return
     this.#missing.add(name)
-    void this.#run(preferred, wanted, request, attempt, only).finally(() => this.#missing.delete(name))
+    // The name is free from the moment that the fetch ends: whoever wants more a microtask later starts a new one.
+    const goesOn = (isDone = false): boolean => {
+      const isOver = isDone || this.#stopped || !wanted()
+      if (isOver) this.#missing.delete(name)
+      return !isOver
+    }
+    void this.#run(preferred, goesOn, request, attempt, only)
   }
 
   async #run(
     preferred: number | undefined,
-    wanted: () => boolean,
+    goesOn: (isDone?: boolean) => boolean,
     request: RequestFor,
     attempt: (peer: number, response: FetchResponse) => Attempt | Promise<Attempt>,
     only: number | undefined,
@@ -164,7 +170,7 @@ export class Fetcher {
       let hasProgress = false
       const peers = this.#order(preferred, only)
       for (const peer of paces.beginRound(peers)) {
-        if (this.#stopped || !wanted()) return
+        if (!goesOn()) return
         if (hasProgress && paces.rests(peer)) continue
         const terms = paces.termsFor(peer, peers)
         const askedAt = performance.now()
@@ -172,10 +178,10 @@ export class Fetcher {
         paces.note(peer, terms, performance.now() - askedAt, response)
         if (response === 'timeout') continue
         const outcome = response && (await this.#attempt(peer, response, attempt))
-        if (outcome === 'done') return
+        if (!goesOn(outcome === 'done')) return
         hasProgress ||= outcome === 'progress'
       }
-      if (this.#stopped || !wanted()) return
+      if (!goesOn()) return
       if (hasProgress) pauseMs = pauseMsFirst
       else {
         await this.#pause(pauseMs)
