@@ -9,7 +9,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { type SignatureCheck, type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { peerIdOf } from '../../proto/peer-id.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
-import type { RecordKind, SignedRecord } from '../../proto/records.ts'
+import { countedBytes, type RecordKind, type SignedRecord } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame, type RecordAnswer } from '../../proto/wire/codec.ts'
 import { type AddressBook, openAddressBook } from '../address-book.ts'
 import { createSignatureCheck } from '../checked-signatures.ts'
@@ -149,15 +149,16 @@ class Client implements LedgerClient, RequestContext {
   }
 
   distrust(link: ValidatorLink, reason: string): void {
+    // only the first, or a liar could fill the log
+    if (!link.isDistrusted) this.#log({ kind: 'bad_answer', validator: link.name, reason })
     link.isDistrusted = true
-    this.#log({ kind: 'bad_answer', validator: link.name, reason })
   }
 
   settle(request: Request): void {
     this.#requests.delete(request.id)
     if (request instanceof Submission && this.#submissions.delete(request.record.digest)) {
       this.#recordsInFlight -= 1
-      this.#bytesInFlight -= request.record.bytes.length
+      this.#bytesInFlight -= countedBytes(request.record)
       if (this.#hasRoom()) this.#waiting.shift()?.()
     }
     if (this.#requests.size === 0) {
@@ -220,7 +221,7 @@ class Client implements LedgerClient, RequestContext {
     const submission = new Submission(this.#nextId(), record, this)
     this.#submissions.set(record.digest, submission)
     this.#recordsInFlight += 1
-    this.#bytesInFlight += record.bytes.length
+    this.#bytesInFlight += countedBytes(record)
     if (this.#fresh.push(submission) === 1) setImmediate(() => this.#openFresh())
     // whoever waited behind this one may fit as well
     if (this.#hasRoom()) this.#waiting.shift()?.()
@@ -265,10 +266,12 @@ class Client implements LedgerClient, RequestContext {
   }
 
   async *follow(fromHeight: number, kinds: readonly RecordKind[], signal: AbortSignal): AsyncGenerator<FollowedBatch> {
-    this.#checkOpen()
-    const following = new Following(this.#nextId(), fromHeight, kinds, this)
-    this.#open(following)
-    yield* following.batches(signal)
+    for (let next = fromHeight; !signal.aborted; ) {
+      this.#checkOpen()
+      const following = new Following(this.#nextId(), next, kinds, this)
+      this.#open(following)
+      next = yield* following.batches(signal)
+    }
   }
 
   async height(): Promise<number> {

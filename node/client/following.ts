@@ -1,13 +1,24 @@
 // Follows the ledger through up to 2f+1 validators at once. Their reports are merged and delivered in ledger order
 // once f+1 of them say that they have sent everything up to there, so a validator that omits something changes
-// nothing. If they stay too far apart for that, it follows all the others as well.
+// nothing. If they stay too far apart for that, it follows all the others as well. One that is too far
+// ahead of them or of the follower is stopped, and following starts anew when its report is used up.
 import { MupibError } from '../../proto/errors.ts'
 import type { RecordKind } from '../../proto/records.ts'
-import { type ClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
+import { type ClientFrame, encodeClientFrame, type RecordAnswer } from '../../proto/wire/codec.ts'
 import type { Request, RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
 import type { FollowedBatch, VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
+
+/** An answer that waits for the follower, and who sent it first. */
+interface Kept {
+  readonly answer: VerifiedAnswer
+  readonly from: ValidatorLink
+}
+
+/** Returns roughly the length of an answer. */
+const bytesOf = ({ finality, transactionLeaves }: RecordAnswer): number =>
+  transactionLeaves.reduce((sum, leaf) => sum + leaf.length, finality.length + 512)
 
 export class Following implements Request {
   readonly id: number
@@ -17,11 +28,13 @@ export class Following implements Request {
   #next: number
   /** Height up to which each followed validator has sent everything. */
   readonly #reportedUpTo = new Map<ValidatorLink, number>()
-  readonly #held = new Map<string, VerifiedAnswer>()
+  readonly #held = new Map<string, Kept>()
+  readonly #keptBytes = new Map<ValidatorLink, number>()
+  readonly #stopped = new Set<ValidatorLink>()
   #isForAll = false
   /** The highest report at a recent moment. */
   #ahead = { height: 0, at: 0 }
-  #ready: VerifiedAnswer[] = []
+  #ready: Kept[] = []
   #wake: (() => void) | undefined
   #end: Error | 'aborted' | undefined
 
@@ -40,27 +53,46 @@ export class Following implements Request {
   }
 
   receive(link: ValidatorLink, frame: ClientFrame): void {
-    if (!this.#reportedUpTo.has(link)) return
+    if (!this.#reportedUpTo.has(link) || this.#stopped.has(link)) return
     if (frame.type === 'answer') {
       const answer = this.#context.verified(link, frame.answer, undefined)
-      if (!answer) this.#replace(link)
-      else if (answer.height >= this.#next && this.#kinds.includes(answer.verdict.kind))
-        this.#held.set(answer.digest, answer)
-    } else if (frame.type === 'followed') {
-      this.#reportedUpTo.set(link, Math.max(this.#reportedUpTo.get(link)!, frame.height))
-      this.#release()
-    } else if (frame.type === 'error') {
-      this.#replace(link)
-    }
+      if (answer) this.#keep(link, answer)
+      else this.#replace(link)
+    } else if (frame.type === 'followed') this.#report(link, frame.height)
+    else if (frame.type === 'error') this.#replace(link)
   }
 
-  #release(): void {
+  #keep(from: ValidatorLink, answer: VerifiedAnswer): void {
+    const { height, digest, verdict } = answer
+    const reported = this.#reportedUpTo.get(from)!
+    if (height <= reported || height < this.#next || !this.#kinds.includes(verdict.kind)) return
+    // Blocks are sent in order, so this one says that those before it are complete.
+    if (height - 1 > reported) {
+      if ((this.#keptBytes.get(from) ?? 0) > clientSettings.followedBytes) this.#stop(from)
+      this.#report(from, height - 1)
+    }
+    if (this.#stopped.has(from) || this.#held.has(digest)) return
+    this.#held.set(digest, { answer, from })
+    this.#count({ answer, from }, 1)
+  }
+
+  #count({ answer, from }: Kept, sign: 1 | -1): void {
+    this.#keptBytes.set(from, (this.#keptBytes.get(from) ?? 0) + sign * bytesOf(answer.answer))
+  }
+
+  #stop(link: ValidatorLink): void {
+    this.#stopped.add(link)
+    link.send(encodeClientFrame({ id: this.id, type: 'cancel' }))
+  }
+
+  #report(link: ValidatorLink, height: number): void {
+    this.#reportedUpTo.set(link, Math.max(this.#reportedUpTo.get(link)!, height))
     const heights = [...this.#reportedUpTo.values()].sort((a, b) => b - a)
     const safe = heights[this.#context.faults]
     if (safe === undefined || safe < this.#next) return
-    const out = [...this.#held.values()].filter(answer => answer.height <= safe)
-    out.sort((a, b) => a.height - b.height || a.answer.leafIndex - b.answer.leafIndex)
-    for (const answer of out) this.#held.delete(answer.digest)
+    const out = [...this.#held.values()].filter(({ answer }) => answer.height <= safe)
+    out.sort(({ answer: a }, { answer: b }) => a.height - b.height || a.answer.leafIndex - b.answer.leafIndex)
+    for (const { answer } of out) this.#held.delete(answer.digest)
     this.#next = safe + 1
     for (const item of out) this.#ready.push(item)
     this.#wake?.()
@@ -68,6 +100,7 @@ export class Following implements Request {
 
   #replace(link: ValidatorLink): void {
     this.#reportedUpTo.delete(link)
+    this.#stopped.delete(link)
     for (const other of this.#context.links()) if (other !== link) this.begin(other)
   }
 
@@ -92,24 +125,28 @@ export class Following implements Request {
     this.#wake?.()
   }
 
-  /** Yields what is confirmed at each call. Ends when the signal aborts; throws `stopped` when the client closes. */
-  async *batches(signal: AbortSignal): AsyncGenerator<FollowedBatch> {
+  /**
+   * Yields what is confirmed at each call. Ends when the signal aborts, or a stopped validator is needed again, and
+   * returns the height from which to go on. Throws `stopped` when the client closes.
+   */
+  async *batches(signal: AbortSignal): AsyncGenerator<FollowedBatch, number> {
     let given = this.#next - 1
     const abort = (): void => this.#abort()
     signal.addEventListener('abort', abort, { once: true })
     if (signal.aborted) abort()
     try {
       for (;;) {
-        if (this.#end === 'aborted') return
+        if (this.#end === 'aborted') return given + 1
         if (this.#end !== undefined) throw this.#end
         const height = this.#next - 1
         if (height > given) {
-          const answers = this.#ready
-          this.#ready = []
+          const answers = this.#ready.map(({ answer }) => answer)
+          for (const kept of this.#ready.splice(0)) this.#count(kept, -1)
           given = height
           yield { height, answers }
           continue
         }
+        if ([...this.#stopped].some(link => this.#reportedUpTo.get(link)! <= height)) return this.#next
         await new Promise<void>(resolve => {
           this.#wake = resolve
         })
@@ -118,8 +155,7 @@ export class Following implements Request {
     } finally {
       signal.removeEventListener('abort', abort)
       this.#context.settle(this)
-      const cancel = encodeClientFrame({ id: this.id, type: 'cancel' })
-      for (const link of this.#reportedUpTo.keys()) link.send(cancel)
+      for (const link of this.#reportedUpTo.keys()) this.#stop(link)
     }
   }
 }

@@ -8,6 +8,8 @@ export const clientSettings = {
   sessionBytes: 4 * 1024 * 1024,
   /** Bytes that may wait behind those; more than open requests ever need. Then the session starts anew. */
   queuedBytes: 96 * 1024 * 1024,
+  /** Bytes of answers that one followed validator may send before the follower has taken them; and one block more. */
+  followedBytes: 4 * 1024 * 1024,
   /** After this long without a sign of life, a validator is no longer the only one that is asked. */
   silenceMs: 1_000,
   /** How long to wait for one answer from a validator that does send other things. */

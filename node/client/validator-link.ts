@@ -4,6 +4,7 @@ import { limits } from '../../proto/limits.ts'
 import { type ClientFrame, decodeClientFrame } from '../../proto/wire/codec.ts'
 import type { Host } from '../p2p/host.ts'
 import { type ClientSession, openSession } from '../p2p/sessions.ts'
+import { TimeShares } from '../p2p/time-shares.ts'
 import { clientSettings } from './settings.ts'
 
 export interface LinkHandlers {
@@ -47,12 +48,14 @@ export class ValidatorLink {
   constructor({ host, index, name, peerId, addresses, random, handlers }: LinkOptions) {
     this.index = index
     this.name = name
+    const shares = new TimeShares()
     this.#session = openSession({
       host,
       peerId,
       multiaddrs: addresses,
       random,
       frameBytesMax: limits.clientFrameBytes,
+      inFlightMax: 1,
       onUp: () => {
         this.heardAt = performance.now()
         this.isSilent = false
@@ -64,12 +67,13 @@ export class ValidatorLink {
         handlers.onDown(this)
       },
       // a frame that cannot be decoded ends the session, which then restarts
-      onFrame: bytes => {
-        const frame = decodeClientFrame(bytes)
-        this.heardAt = performance.now()
-        this.isSilent = false
-        handlers.onFrame(this, frame)
-      },
+      onFrame: bytes =>
+        shares.handle(peerId, bytes, () => {
+          const frame = decodeClientFrame(bytes)
+          this.heardAt = performance.now()
+          this.isSilent = false
+          handlers.onFrame(this, frame)
+        }),
     })
   }
 

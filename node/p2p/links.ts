@@ -39,9 +39,6 @@ export interface Links {
   stop(): Promise<void>
 }
 
-/** What a frame can cost, with room for a slow machine: a signature takes 66 bytes, and 0.1 ms to check. */
-const msPerByteMost = 1 / 200
-
 export async function createLinks(options: LinksOptions): Promise<Links> {
   const { host, frameBytesMax = limits.frameBytes } = options
   const { queueBytesMax = networkLimits.linkQueueBytes, queueFramesMax = networkLimits.linkQueueFrames } = options
@@ -55,12 +52,7 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
       frameBytesMax,
       queueBytesMax: 0,
       queueFramesMax: 0,
-      onFrame(frame) {
-        const begun = performance.now()
-        options.onFrame(peerId, frame)
-        shares.chargeSince(peerId, begun, networkLimits.peerBurstMs + frame.length * msPerByteMost)
-        return shares.rest(peerId)
-      },
+      onFrame: frame => shares.handle(peerId, frame, () => options.onFrame(peerId, frame)),
       onEnd(end, error) {
         if (incoming.get(peerId) === stream) incoming.delete(peerId)
         if (isPeersFault(end) || end === 'handler') {

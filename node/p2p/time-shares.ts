@@ -6,6 +6,9 @@ import { networkLimits } from './limits.ts'
 
 const { peerTimeShare, peerBurstMs } = networkLimits
 
+/** What a frame can cost, with room for a slow machine: a signature takes 66 bytes, and 0.1 ms to check. */
+const msPerByteMost = 1 / 200
+
 /** The generic cell rate algorithm (ITU-T I.371), in milliseconds of work. */
 export class TimeShares {
   /** When each peer's work so far would be done at its share, by the monotonic clock. */
@@ -21,6 +24,14 @@ export class TimeShares {
     const now = performance.now()
     this.charge(peerId, Math.min(now - begun, mostMs), begun)
     return now
+  }
+
+  /** Handles a peer's frame at its cost. Returns a promise only if the next one has to wait. */
+  handle(peerId: string, frame: Uint8Array, work: () => void): Promise<void> | undefined {
+    const begun = performance.now()
+    work()
+    this.chargeSince(peerId, begun, peerBurstMs + frame.length * msPerByteMost)
+    return this.rest(peerId)
   }
 
   /** Returns the milliseconds until the peer is within its share again; at most 0 if it is. */
