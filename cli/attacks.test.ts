@@ -22,7 +22,6 @@ import { statementFromJson } from './shared/authorization.ts'
 import { signedCall } from './shared/http.ts'
 import { CertificateChecks, type Identity } from './shared/identity.ts'
 import { type PresentedPayment, paymentDigest, returnTo, userPaymentToJson } from './shared/payment.ts'
-import { createServer } from './shared/server.ts'
 import { admit, decideBlock, identify, openAccount, revoke } from './testing/bank.ts'
 import { altered, type PaymentParts, payWith, userKey, writeHome } from './testing/homes.ts'
 import { PartyWorld } from './testing/party-world.ts'
@@ -371,7 +370,7 @@ describe('an auditor', () => {
     expect(await kindsFound('auditor', asStolen)).toEqual(['forgery'])
   })
 
-  it('is found out under a renewed certificate as well, once it has shown that to anybody who asks', async () => {
+  it('is found out under a renewed certificate as well, which it shows to nobody', async () => {
     const rita = await shopper(5)
     const payment = pay(rita, rita.tokens)
     const renewed = await identify(world.net, 'auditor', 'auditor-2', keyOf('auditor-2'))
@@ -380,15 +379,7 @@ describe('an auditor', () => {
     await present(rita, payment)
     await flush(rita)
     const asStolen = paymentDigest(world.net.ledger.network, { ...payment, auditor: 'auditor-2' })
-    expect(await kindsFound('auditor', asStolen)).toEqual([])
-    const address = world.urlOf('auditor-2')
-    const server = createServer({ identity: renewed, checks: new CertificateChecks(renewed.roots) })
-    await world.serve(
-      'auditor-2',
-      server.get('/members', { config: { access: ['auditor'] } }, async () => ({})),
-    )
     expect(await kindsFound('auditor', asStolen)).toEqual(['forgery'])
-    world.address('auditor-2', address)
   })
 
   it('that frames a user with another’s tokens has the whole block refused', async () => {

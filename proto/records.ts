@@ -54,6 +54,8 @@ export interface Membership extends Heading {
   readonly role: 'bank' | 'auditor'
   /** Fields that the authority extracted from the certificate, so validators need not parse X.509. */
   readonly certificate: CertificateFacts
+  /** The certificate itself, which evidence against the member needs. Only in admissions, and not in old ones. */
+  readonly certificateDer?: Uint8Array
   /** Value of each of a bank's tokens, in minor units; 0 for an auditor. */
   readonly tokenValue: bigint
 }
@@ -189,16 +191,7 @@ export function recordContent(record: LedgerRecord): Uint8Array {
   if (!isUnnumbered(record.kind)) writer.u64(record.number).digest(record.previous)
   switch (record.kind) {
     case 'membership':
-      return writer
-        .u8(record.action === 'admit' ? 1 : 2)
-        .text(record.name)
-        .u8(roles[record.role])
-        .digest(record.certificate.fingerprint)
-        .fixed(record.certificate.publicKey, 32)
-        .u64(record.certificate.notBefore)
-        .u64(record.certificate.notAfter)
-        .u64(record.tokenValue)
-        .finish()
+      return writeMembership(writer, record).finish()
     case 'revocation':
       return writer.digest(record.certificate).text(record.reason).finish()
     case 'publication':
@@ -238,9 +231,22 @@ export function recordContent(record: LedgerRecord): Uint8Array {
   }
 }
 
+const membershipActions = { admit: 1, end: 2, admitWithDer: 3 } as const
+
+function writeMembership(writer: Writer, record: Membership): Writer {
+  const { action, name, role, certificate, tokenValue } = record
+  const der = action === 'admit' ? record.certificateDer : undefined
+  writer
+    .u8(membershipActions[der ? 'admitWithDer' : action])
+    .text(name)
+    .u8(roles[role])
+  writer.digest(certificate.fingerprint).fixed(certificate.publicKey, 32)
+  writer.u64(certificate.notBefore).u64(certificate.notAfter).u64(tokenValue)
+  return der ? writer.bytes(der) : writer
+}
+
 function readMembership(reader: Reader, heading: Heading): Membership {
-  const action = reader.u8()
-  if (action !== 1 && action !== 2) throw new MupibError('malformed', 'no such membership action')
+  const action = named(membershipActions, reader.u8(), 'membership action')
   const name = reader.text(limits.nameBytes)
   if (!isName(name)) throw new MupibError('malformed', 'a name holds lower-case letters, digits, dots and dashes')
   const role = named(roles, reader.u8(), 'role')
@@ -252,7 +258,9 @@ function readMembership(reader: Reader, heading: Heading): Membership {
     notAfter: reader.u64(),
   }
   const tokenValue = reader.amount(limits.amount)
-  return { kind: 'membership', ...heading, action: action === 1 ? 'admit' : 'end', name, role, certificate, tokenValue }
+  const record = { kind: 'membership', ...heading, name, role, certificate, tokenValue } as const
+  if (action !== 'admitWithDer') return { ...record, action }
+  return { ...record, action: 'admit', certificateDer: reader.bytes(limits.certificateBytes) }
 }
 
 function readPublication(reader: Reader, heading: Heading): Publication {

@@ -23,7 +23,7 @@ import { CertificateChecks, type Identity } from '../shared/identity.ts'
 import { type PresentedPayment, paymentDigest } from '../shared/payment.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
-import { identify, openAccount } from '../testing/bank.ts'
+import { admit, identify, openAccount } from '../testing/bank.ts'
 import { forged } from '../testing/evidence.ts'
 import { altered, type PaymentParts, payWith, writeHome } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
@@ -192,6 +192,20 @@ describe('an auditor', () => {
     }
     expect(await newlyFound(elsewhere, second)).toEqual([])
     expect(await newlyFound(async () => {})).toEqual([])
+  })
+
+  it('needs no help from a bank that has another certificate than in genesis', async () => {
+    const user = await newUser(1)
+    const { certificate, key } = await identify(world.net, 'bank', 'bank', keyOf('bank'))
+    admit(world.net, certificate, user.tokens[0]!.group.value)
+    await vi.waitUntil(() => auditor.home.members.bankOf(certificate.facts.fingerprint))
+    const group = { ...user.tokens[0]!.group, bank: certificate.facts.fingerprint, publication: 9_998 }
+    const signature = signToken(groupDigest(bytesOfHex(world.net.ledger.network), group), 0, key)
+    const pay = async (): Promise<void> => {
+      await present(user, user.pay([{ group, index: 0, signature }]))
+      await auditor.queues.flush()
+    }
+    expect(await newlyFound(pay)).toEqual(['bank_unpublished bank'])
   })
 
   it('asks another for the first payment, and does without while that is silent', async () => {

@@ -13,8 +13,7 @@ import { createFinding } from '../evidence/verify.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { signedCall } from '../shared/http.ts'
-import { CertificateChecks } from '../shared/identity.ts'
-import type { Member } from '../shared/members.ts'
+import type { CertificateChecks } from '../shared/identity.ts'
 import { toJson } from '../shared/output.ts'
 import { type PresentedPayment, paymentDigest } from '../shared/payment.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -132,15 +131,8 @@ export class Accusations {
     const spent = await this.#doubleSpendings({ payload, user: String(user), kept, tokens, prove, silent })
     const { payment } = kept
     const certificates = [kept.certificate]
-    const unpublished = await Promise.all(
-      firstOfEach(tokens, token => (isBanksFault(token) ? token.bank : undefined)).map(token =>
-        this.#against(
-          tokens[token]!.bank,
-          { kind: 'bank_unpublished', payment, proof: prove(token) },
-          silent,
-          certificates,
-        ),
-      ),
+    const unpublished = firstOfEach(tokens, token => (isBanksFault(token) ? token.bank : undefined)).map(token =>
+      this.#against(tokens[token]!.bank, { kind: 'bank_unpublished', payment, proof: prove(token) }, certificates),
     )
     const authorization = store.payments.authorization(payload)
     const late = tokens.findIndex(({ reason }) => reason === 'expired')
@@ -148,13 +140,13 @@ export class Accusations {
       authorization && late >= 0
         ? this.#prove({ kind: 'expired_in_queue', authorization, payment, proof: prove(late) }, certificates)
         : []
-    return together([spent, ...unpublished, { ...none, evidence: expired }, await this.#unsignedUses(tokens, silent)])
+    return together([spent, ...unpublished, { ...none, evidence: expired }, await this.#unsignedUses(tokens)])
   }
 
   /**
    * Another auditor had used tokens of this payment without their holder's signature; its certified block proves it.
    */
-  async #unsignedUses(tokens: readonly TokenVerdict[], silent: Set<string>): Promise<Made> {
+  async #unsignedUses(tokens: readonly TokenVerdict[]): Promise<Made> {
     const made: Made[] = []
     for (const place of firstOfEach(tokens, ({ reason, firstUse }) =>
       reason === 'first_use_unsigned' ? firstUse!.payload : undefined,
@@ -162,23 +154,17 @@ export class Accusations {
       const { record, transaction } = tokens[place]!.firstUse!
       const block = await this.#client.lookUp(record)
       const proof = block && createProof(block.answer, this.#context.home.network, { transaction })
-      made.push(proof ? await this.#against(block.verdict.signer, { kind: 'forgery', proof }, silent) : owed)
+      made.push(proof ? this.#against(block.verdict.signer, { kind: 'forgery', proof }) : owed)
     }
     return together(made)
   }
 
-  /** Makes evidence against a member. Neither genesis nor the ledger has a later certificate, so the member has to show it. */
-  async #against(signer: Digest, claim: Claim, silent: Set<string>, more: readonly Uint8Array[] = []): Promise<Made> {
-    const { home } = this.#context
-    const member = home.members.ofCertificate(signer)
-    if (home.genesis.members.some(({ certificate }) => certificate.fingerprint === signer))
-      return { ...none, evidence: this.#prove(claim, more) }
-    // a member shows its certificate with any reply to a caller that does not know it
-    const checks = this.#checks.seen(signer) ? this.#checks : new CertificateChecks(home.roots)
-    if (member && !checks.seen(signer))
-      await this.#ask(member, '/members?membership=0&revocation=0', silent, { checks })
-    const certificate = checks.seen(signer)
-    return certificate ? { ...none, evidence: this.#prove(claim, [certificate.der, ...more]) } : owed
+  /** Makes evidence against a member, once its certificate is known here. */
+  #against(signer: Digest, claim: Claim, more: readonly Uint8Array[] = []): Made {
+    const { genesis, members } = this.#context.home
+    const first = genesis.members.find(({ certificate }) => certificate.fingerprint === signer)
+    const certificate = first?.certificateDer ?? members.admittedCertificate(signer)
+    return certificate ? { ...none, evidence: this.#prove(claim, [certificate, ...more]) } : owed
   }
 
   /** Makes one piece of evidence for each other payment that had consumed tokens of this one. */
@@ -225,28 +211,16 @@ export class Accusations {
     return undefined
   }
 
-  /** Asks another auditor for a payment. */
+  /** Asks another auditor for a payment. One that does not answer is not asked again for this listing. */
   async #shownBy(name: string | undefined, payload: Digest, silent: Set<string>): Promise<Material | undefined> {
-    if (name === undefined) return undefined
-    const { network } = this.#context.home
-    const read = (reply: unknown): Material => materialOf(reply, network)
-    const shown = await this.#ask({ name, role: 'auditor' }, `/payloads/${payload}`, silent, { read })
-    return shown && paymentDigest(network, shown.payment) === payload ? shown : undefined
-  }
-
-  /** Asks another member. One that does not answer is not asked again for this listing. */
-  async #ask<T>(
-    { name, role }: Pick<Member, 'name' | 'role'>,
-    path: string,
-    silent: Set<string>,
-    { read, checks = this.#checks }: { readonly read?: (reply: unknown) => T; readonly checks?: CertificateChecks },
-  ): Promise<T | undefined> {
     const { home } = this.#context
-    if (name === home.name || silent.has(name)) return undefined
+    if (name === undefined || name === home.name || silent.has(name)) return undefined
+    const path = `/payloads/${payload}`
     try {
-      const caller = { identity: identityOf(home), checks, limitMs: askMs }
-      const reply = await signedCall(caller, serviceNamed(home.servicesFile, name, role), 'GET', path)
-      return read?.(reply)
+      const caller = { identity: identityOf(home), checks: this.#checks, limitMs: askMs }
+      const reply = await signedCall(caller, serviceNamed(home.servicesFile, name, 'auditor'), 'GET', path)
+      const shown = materialOf(reply, home.network)
+      return paymentDigest(home.network, shown.payment) === payload ? shown : undefined
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
       if (error.code !== 'not_found') silent.add(name)

@@ -158,9 +158,9 @@ export async function admit(
 }
 
 function admission(certificate: Certificate, role: 'bank' | 'auditor', tokenValue: bigint): Request {
-  const { name, facts } = certificate
+  const { name, facts, der } = certificate
   return {
-    record: { kind: 'membership', action: 'admit', name, role, certificate: facts, tokenValue },
+    record: { kind: 'membership', action: 'admit', name, role, certificate: facts, certificateDer: der, tokenValue },
     certificate,
     isMetBy: record =>
       record.kind === 'membership' &&

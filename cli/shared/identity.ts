@@ -50,11 +50,6 @@ export class CertificateChecks {
     return typeof text === 'string' && this.#known.has(sha256Hex(Buffer.from(text, 'base64')))
   }
 
-  /** Returns a certificate that somebody has shown lately, valid or not. */
-  seen(fingerprint: Digest): Certificate | undefined {
-    return this.#known.get(fingerprint)
-  }
-
   #valid(certificate: Certificate, roles: readonly Role[], now: number | undefined): Certificate {
     const { name, role, facts } = certificate
     if (!roles.includes(role))

@@ -22,6 +22,7 @@ export class Members {
   /** By name, because the ledger gives a name to one member only, for good. */
   readonly #members = new Map<string, Member>()
   readonly #names = new Map<Digest, string>()
+  readonly #admitted = new Map<Digest, Uint8Array>()
   readonly #revoked = new Set<Digest>()
 
   constructor({ members }: { readonly members: readonly Omit<GenesisMember, 'certificateDer' | 'peerId'>[] }) {
@@ -40,7 +41,8 @@ export class Members {
       this.#revoked.add(record.certificate)
       return
     }
-    const { name, role, tokenValue, certificate } = record
+    const { name, role, tokenValue, certificate, certificateDer } = record
+    if (certificateDer) this.#admitted.set(certificate.fingerprint, certificateDer)
     const { certificates = [], hasEnded = false } = this.#members.get(name) ?? {}
     const isKnown = certificates.some(({ fingerprint }) => fingerprint === certificate.fingerprint)
     this.#put({
@@ -80,6 +82,11 @@ export class Members {
   /** Returns a member's certificate, valid or not. */
   certificate(fingerprint: Digest): CertificateFacts | undefined {
     return this.ofCertificate(fingerprint)?.certificates.find(known => known.fingerprint === fingerprint)
+  }
+
+  /** Returns the DER of a certificate that came after genesis. */
+  admittedCertificate(fingerprint: Digest): Uint8Array | undefined {
+    return this.#admitted.get(fingerprint)
   }
 
   /** Returns a certificate that must belong to this member. Throws `not_admitted`. */

@@ -34,11 +34,15 @@ export async function identify(
 /**
  * Makes the ledger admit a certificate's member, or give a member its next certificate. Returns the record's digest.
  */
-export function admit({ ledger, genesis }: TestNetwork, { name, role, facts }: Certificate, tokenValue = 0n): Digest {
+export function admit(
+  { ledger, genesis }: TestNetwork,
+  { name, role, facts, der }: Certificate,
+  tokenValue = 0n,
+): Digest {
   const { fingerprint: signer } = genesis.authority
   const { number, digest: previous } = ledger.head('membership', signer, undefined)
   const heading = { network: ledger.network, signer, number: number + 1, previous }
-  const member = { name, role: role as Membership['role'], certificate: facts, tokenValue }
+  const member = { name, role: role as Membership['role'], certificate: facts, certificateDer: der, tokenValue }
   return ledger.take(
     signRecord({ kind: 'membership', action: 'admit', ...heading, ...member }, keyOf('authority')).bytes,
   )

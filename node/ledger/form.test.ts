@@ -72,6 +72,7 @@ describe('checkForm', () => {
       { certificate: certificateOf('x', { notAfter: 1 }) },
       ['times', 'certificate.notAfter'],
     ],
+    ['another certificate', { certificateDer: Uint8Array.of(1) }, ['malformed', 'certificateDer']],
     ['a bank without a value', { tokenValue: 0n }, ['token_value', 'tokenValue']],
     ['an auditor with a value', { role: 'auditor', tokenValue }, ['token_value', 'tokenValue']],
   ] as const)('refuses a membership with %s', (_, parts, fault) => {

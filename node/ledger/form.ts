@@ -3,7 +3,7 @@
 import { Writer } from '../../proto/bytes.ts'
 import { termsFault } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
+import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { PackedPayments } from '../../proto/packed-payments.ts'
 import { publicKeyFault } from '../../proto/public-key.ts'
@@ -68,12 +68,14 @@ function checkKind(record: LedgerRecord): void {
 
 const networkFault = { field: 'network', hint: 'the network of the record' } as const
 
-function checkMembership({ name, role, tokenValue, certificate }: Membership): void {
+function checkMembership({ name, role, tokenValue, certificate, certificateDer }: Membership): void {
   if (!isName(name)) fail('malformed', 'name', 'not a name', 'lower-case letters, digits, dots and dashes')
   const keyFault = publicKeyFault(certificate.publicKey)
   if (keyFault !== undefined) fail('bad_key', 'certificate.publicKey', 'a key that must not be registered', keyFault)
   if (certificate.notAfter < certificate.notBefore)
     fail('times', 'certificate.notAfter', 'the certificate ends before it begins', 'no earlier than notBefore')
+  if (certificateDer && sha256Hex(certificateDer) !== certificate.fingerprint)
+    fail('malformed', 'certificateDer', 'another certificate than the one named', 'the one with this fingerprint')
   if (role === 'bank' && tokenValue === 0n)
     fail('token_value', 'tokenValue', 'a bank whose tokens are worth nothing', 'at least 1 minor unit')
   if (role === 'auditor' && tokenValue !== 0n)
