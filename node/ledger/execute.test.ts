@@ -435,6 +435,17 @@ describe('execution of a block', () => {
     expect(records.map(({ refusal }) => refusal)).toEqual(['holder_mismatch', 'previous_mismatch', 'previous_mismatch'])
   })
 
+  it('E5: what a revoked key signed gets no record of its successor refused', () => {
+    const world = new World()
+    const { fingerprint: signer } = certificateOf('bank-renewed')
+    world.run(world.membership({ name: 'bank', role: 'bank', certificate: certificateOf('bank-renewed') }))
+    world.run(world.revocation(certificateOf('bank').fingerprint))
+    const stolen = world.publication(1, 'alice').signed
+    const links = { signer, number: 2, previous: signer }
+    const second = world.sign<Publication>('bank', stolen.record as Publication, links, keyOf('bank-renewed'))
+    expect(() => world.run(stolen, second)).toThrow('comes before what it needs')
+  })
+
   it('leaves the state as it is if it holds no records', () => {
     const { world } = start()
     const { verdictRoot, stateRoot } = world.run()

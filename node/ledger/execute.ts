@@ -4,8 +4,8 @@
 // E2 A block stays within the limits, including the one on signature checks.
 // E3 Its records are ordered by kind.
 // E4 No record waits for a predecessor, and none was decided before; otherwise no validator may vote for the block.
-// E5 A record that follows one refused in the same block is refused too: an honest leader could not foresee the
-//    refusal.
+// E5 A record that follows one of its signer's refused in the same block is refused too: an honest leader could not
+//    foresee the refusal. What another certificate signed, perhaps a revoked one, does not count.
 // E6 Every other record is decided, or refused with a certified reason. A refusal writes itself and its cost, and
 //    changes nothing else.
 // E7 If a block comes more than `quietMs` after its parent, the excess counts as an outage. The state holds the sum
@@ -185,7 +185,7 @@ class Execution {
   readonly #evidence: NumberReuse[] = []
   /** Tokens by the code of their reason. */
   readonly #reasons = new Uint32Array(reasons.length)
-  /** Sequences and numbers of the records that this block refused. */
+  /** Sequences, signers and numbers of the records that this block refused. */
   readonly #refused = new Set<string>()
   readonly #decisionsBefore: number
   #decisions: number
@@ -246,7 +246,7 @@ class Execution {
 
   #nameOf(signed: SignedRecord, number: number): string {
     const sequence = sequenceOfRecord(this.#draft, signed)
-    return sequence ? `${sequenceName(sequence)}/${number}` : ''
+    return sequence ? `${sequenceName(sequence)}/${signed.record.signer}/${number}` : ''
   }
 
   #accept(record: LedgerRecord, digest: Digest, sequence: Sequence, decision: number): void {

@@ -349,3 +349,13 @@ describe('announcing', () => {
     expect(told.size).toBe(4)
   })
 })
+
+it('proposes no record whose only predecessor at hand is by another certificate, and not the one that it names', () => {
+  const [stolen] = chain('a', 1)
+  const [, second] = chain('b', 2)
+  const renewed = record('c', 'publication', 2, stolen!.digest)
+  const mempool = new Mempool()
+  for (const signed of [stolen!, second!, renewed]) mempool.add(signed, 's')
+  mempool.newlyReady('s', start)
+  expect(choose(mempool)).toEqual([stolen!.digest, renewed.digest])
+})

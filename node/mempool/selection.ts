@@ -22,9 +22,14 @@ export interface ProposalLimits extends Omit<BlockLimits, 'quietMs' | 'budget'> 
   readonly part: number
 }
 
+const numberName = ({ sequence, signed }: Held, number: number): string =>
+  `${sequence}/${signed.record.signer}/${number}`
+
 /** A proposal's records while they are being chosen. */
 export class Selection {
   readonly #chosen = new Map<Digest, Held>()
+  /** Of the chosen records, by `numberName`. */
+  readonly #numbers = new Set<string>()
   readonly #planned = new Map<string, Head>()
   /** What comes next in each sequence. A client may hold thousands of rivals for one number. */
   readonly #successors = new Map<string, Held | undefined>()
@@ -81,7 +86,7 @@ export class Selection {
   #nextFor(held: Held): Held | undefined {
     const head = this.#headNow(held)
     const next = held.signed.record.number <= head.number + 1 ? held : this.#successor(held.sequence, head)
-    if (next) return next.isWithheld || !this.#hasBudget(next) ? undefined : next
+    if (next) return !next.isWithheld && this.#hasBudget(next) && this.#isAnswered(next) ? next : undefined
     return (this.#followsChosen(held) || this.#chain.isRefused(held)) && this.#hasBudget(held) ? held : undefined
   }
 
@@ -90,6 +95,13 @@ export class Selection {
     const known = this.#budgets.get(signer) ?? this.#chain.hasBudget(signer)
     this.#budgets.set(signer, known)
     return known
+  }
+
+  /** Returns whether a record gets an answer even if execution refuses everything that was chosen before it (E4, E5). */
+  #isAnswered(held: Held): boolean {
+    const { number } = held.signed.record
+    if (this.#followsChosen(held) || this.#numbers.has(numberName(held, number - 1))) return true
+    return number <= this.#chain.headOf(held).number + 1 || this.#chain.isRefused(held)
   }
 
   /**
@@ -117,6 +129,7 @@ export class Selection {
     if (ofClient >= this.#most.perClient || !this.#fits(held)) return undefined
     const head = this.#headNow(held)
     this.#chosen.set(digest, held)
+    this.#numbers.add(numberName(held, record.number))
     this.#perClient.set(record.signer, ofClient + 1)
     this.#used.bytes += bytes
     this.#used.tokens += held.tokens
