@@ -16,6 +16,7 @@ import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { MuxerGuard } from './guarded-muxer.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
+import { noiseCrypto } from './noise-crypto.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
 
 /** `user` and `vendor` are the two ends of a channel; they are peers only of each other. */
@@ -125,8 +126,9 @@ function createNode(
     ],
     // another network's prologue fails the handshake, even between keys known to both
     connectionEncrypters: [
-      withJoinedWrites(noise({ prologueBytes: new TextEncoder().encode(`mupib/${options.networkTag}`) }), secured =>
-        guard.secured(secured),
+      withJoinedWrites(
+        noise({ crypto: noiseCrypto, prologueBytes: new TextEncoder().encode(`mupib/${options.networkTag}`) }),
+        secured => guard.secured(secured),
       ),
     ],
     streamMuxers: [

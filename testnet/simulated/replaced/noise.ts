@@ -43,3 +43,5 @@ const crypto: Crypto = {
 }
 
 export const noise: typeof real.noise = init => real.noise({ ...init, crypto })
+
+export const pureJsCrypto = crypto
