@@ -519,24 +519,28 @@ describe('follow', () => {
     expect(seen).toEqual(records.map(({ digest }) => digest))
   })
 
-  it('keeps little for a follower that is slow, and leaves nothing out', async () => {
-    const { net, client } = await setUp()
-    const { followedBytes } = clientSettings
-    Object.assign(clientSettings, { followedBytes: 2_000 })
-    onTestFinished(() => void Object.assign(clientSettings, { followedBytes }))
-    const records: SignedRecord<Publication>[] = []
-    for (let number = 1; number <= 40; number++) records.push(publication(net, number, records.at(-1)?.digest))
-    for (const record of records) net.ledger.take(record.bytes)
-    const seen: Digest[] = []
-    for await (const { height, answers } of client.follow(1, ['publication'], new AbortController().signal)) {
-      expect(answers.length).toBeLessThan(20)
-      seen.push(...answers.map(({ digest }) => digest))
-      if (height === records.length) break
-      // comes after all that the validators have sent so far
-      await client.height()
-    }
-    expect(seen).toEqual(records.map(({ digest }) => digest))
-  })
+  it.for(['catches up', 'is at the tip'])(
+    'keeps little for a slow follower that %s, and leaves nothing out',
+    async where => {
+      const { net, client } = await setUp()
+      const { followedBytes } = clientSettings
+      Object.assign(clientSettings, { followedBytes: 2_000 })
+      onTestFinished(() => void Object.assign(clientSettings, { followedBytes }))
+      const records: SignedRecord<Publication>[] = []
+      for (let number = 1; number <= 40; number++) records.push(publication(net, number, records.at(-1)?.digest))
+      for (const record of where === 'catches up' ? records : records.slice(0, 1)) net.ledger.take(record.bytes)
+      const seen: Digest[] = []
+      for await (const { height, answers } of client.follow(1, ['publication'], new AbortController().signal)) {
+        expect(answers.length).toBeLessThan(20)
+        seen.push(...answers.map(({ digest }) => digest))
+        if (height === records.length) break
+        for (const record of records) net.ledger.take(record.bytes)
+        // comes after all that the validators have sent so far
+        await client.height()
+      }
+      expect(seen).toEqual(records.map(({ digest }) => digest))
+    },
+  )
 
   it('tells how far it is if there is nothing to give, and as far as f+1 have told only', async () => {
     const { net, client } = await setUp()

@@ -30,6 +30,8 @@ export class Following implements Request {
   readonly #reportedUpTo = new Map<ValidatorLink, number>()
   readonly #held = new Map<string, Kept>()
   readonly #keptBytes = new Map<ValidatorLink, number>()
+  /** Height of each validator's last answer. None is stopped within a block. */
+  readonly #sending = new Map<ValidatorLink, number>()
   readonly #stopped = new Set<ValidatorLink>()
   #isForAll = false
   /** The highest report at a recent moment. */
@@ -67,10 +69,10 @@ export class Following implements Request {
     const reported = this.#reportedUpTo.get(from)!
     if (height <= reported || height < this.#next || !this.#kinds.includes(verdict.kind)) return
     // Blocks are sent in order, so this one says that those before it are complete.
-    if (height - 1 > reported) {
-      if ((this.#keptBytes.get(from) ?? 0) > clientSettings.followedBytes) this.#stop(from)
-      this.#report(from, height - 1)
-    }
+    if (height - 1 > reported) this.#report(from, height - 1)
+    const isFull = (this.#keptBytes.get(from) ?? 0) > clientSettings.followedBytes
+    if (isFull && height !== this.#sending.get(from)) this.#stop(from)
+    this.#sending.set(from, height)
     if (this.#stopped.has(from) || this.#held.has(digest)) return
     this.#held.set(digest, { answer, from })
     this.#count({ answer, from }, 1)
@@ -83,6 +85,7 @@ export class Following implements Request {
   #stop(link: ValidatorLink): void {
     this.#stopped.add(link)
     link.send(encodeClientFrame({ id: this.id, type: 'cancel' }))
+    this.#wake?.()
   }
 
   #report(link: ValidatorLink, height: number): void {
