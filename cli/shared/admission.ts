@@ -73,6 +73,8 @@ export class Admission {
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
   readonly #openRequests = new Shares(capacity.openRequests)
   readonly #bodyBytes = new Shares(capacity.bodyBytes)
+  /** Apart from other work, because a scan may spend its time waiting. */
+  readonly #scanning = new Budget(capacity.work, capacity.workMemoryMs)
   readonly #scans = new TurnOfEach<string>()
 
   /** `protect` keeps a connection open when others are closed for new ones. */
@@ -121,12 +123,12 @@ export class Admission {
     const { fingerprint } = caller.facts
     return this.#scans.run(fingerprint, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
-      await this.#turn(fingerprint, 0, request)
+      await this.#turn(fingerprint, 0, request, this.#scanning)
       const begun = performance.now()
       try {
         return await run()
       } finally {
-        this.#work.charge(fingerprint, ((performance.now() - begun) * capacity.work) / 1_000)
+        this.#scanning.charge(fingerprint, ((performance.now() - begun) * capacity.work) / 1_000)
       }
     })
   }
@@ -155,9 +157,9 @@ export class Admission {
   }
 
   /** Waits for the caller's turn. Whoever floods the service waits for itself. */
-  async #turn(caller: string, units: number, { raw }: FastifyRequest): Promise<void> {
+  async #turn(caller: string, units: number, { raw }: FastifyRequest, budget = this.#work): Promise<void> {
     for (;;) {
-      const waitMs = this.#work.spend(caller, units, performance.now())
+      const waitMs = budget.spend(caller, units, performance.now())
       if (waitMs === 0) return
       await pause(waitMs, undefined, { ref: false })
       if (raw.socket.destroyed) throw hungUp()
