@@ -1,6 +1,5 @@
 // Channels at the bank: holds a client's escrow, and pays out what the ledger certifies, whoever submitted it. See
 // channel-rules.ts and ../channel/escrow/rules.ts for the rules.
-import { LRUCache } from 'lru-cache'
 import type { LedgerClient } from '../../node/client/types.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
@@ -37,6 +36,7 @@ import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { fundsError, noAccountError } from './errors.ts'
+import { RefusedOpenings } from './refused-openings.ts'
 import { isFormerKey } from './reputation.ts'
 import { checkReputation } from './reputation-store.ts'
 
@@ -48,8 +48,7 @@ export class Channels implements ChannelOwner {
   readonly #client: LedgerClient
   /** Channels about which the ledger is being asked. */
   readonly #asking = new Set<Digest>()
-  /** A client forgets terms that were refused. Whoever recorded its request must not have them opened after all. */
-  readonly #refusals = new LRUCache<Digest, MupibError>({ max: 10_000 })
+  readonly #refusals = new RefusedOpenings()
   #isRecovered = false
   #isStopped = false
   #timer: NodeJS.Timeout | undefined
@@ -101,14 +100,7 @@ export class Channels implements ChannelOwner {
     const usable = own.filter(({ publicKey }) => bytesEqual(publicKey, home.key.publicKey))
     const certificates = usable.map(({ fingerprint }) => fingerprint)
     checkOpening(request, { network: home.network, certificates }, now)
-    const refusal = this.#refusals.get(channel)
-    if (refusal) throw refusal
-    try {
-      return await this.#sign(channel, request)
-    } catch (error) {
-      if (error instanceof MupibError) this.#refusals.set(channel, error)
-      throw error
-    }
+    return this.#refusals.attempt(toHex(request.terms.client), channel, () => this.#sign(channel, request))
   }
 
   async #sign(channel: Digest, request: OpeningRequest): Promise<ChannelFile> {
