@@ -88,6 +88,19 @@ describe('a turn', () => {
     expect(abandoned).toEqual([zeroDigest])
   })
 
+  it('drops the news that a block was executed if it is abandoned meanwhile', async () => {
+    const heard: string[] = []
+    const { loop, until } = loopOver(input => {
+      heard.push(input.type)
+      return input === start ? [persist, { type: 'abandon', digests: [block.digest] }] : [send]
+    })
+    loop.push(start)
+    await until('write 1')
+    loop.push({ type: 'executed', digest: block.digest, outcome: zeroDigest }, { type: 'timer' })
+    await until('broadcast')
+    expect(heard).toEqual(['start', 'timer'])
+  })
+
   it('writes once for all inputs that wait', async () => {
     const { loop, log, until } = loopOver(() => [persist, send])
     loop.push(start, start, start)

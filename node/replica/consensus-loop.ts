@@ -252,6 +252,10 @@ export class ConsensusLoop {
         break
       case 'abandon':
         ports.abandon(effect.digests)
+        // The core may take such a block up again, and must not hear of an execution that is gone.
+        this.#inputs = this.#inputs.filter(
+          ({ input }) => input.type !== 'executed' || !effect.digests.includes(input.digest),
+        )
         break
       case 'askHeldVotes':
         ports.askHeldVotes()
