@@ -314,6 +314,35 @@ describe('records that only a proposal brings', () => {
     expect((await tipOf(setting)).block.records).toEqual([signed.digest])
   })
 
+  it('are not passed on with a false signature', async () => {
+    const setting = await setUp()
+    const { evil, net, honest } = setting
+    await until(() => evil.gossip.subscribers('publications').length === 3)
+    const { signed } = new Hand(net, 'mallory-bank').publication(1, 'ann')
+    await propose(setting, [signed], sha256Hex(noise(9)))
+    await until(() => honest.every(validator => validator.status().pendingRecords === 1))
+    for (let change = 1; change <= 8; change++) {
+      const bad = Uint8Array.from(signed.bytes)
+      bad[bad.length - 40]! ^= change
+      evil.gossip.publish('publications', bad)
+    }
+    await until(() => honest.every(validator => !evil.host.isConnected(validator.peerId)))
+  })
+
+  it('leave with their block although a proposal for a later view names them', async () => {
+    const setting = await setUp()
+    const { decide, evil, net, honest } = setting
+    const [record] = recordsOf(net, 1)
+    await propose(setting, [record!], sha256Hex(noise(9)))
+    await until(() => honest.every(validator => validator.status().pendingRecords === 1))
+    const view = Number(honest[0]!.status().view)
+    const far = { network: net.network, height: 1_000, view: view - (view % 4) + 103, time: Date.now() }
+    const keeper = createBlock({ ...far, parent: record!.digest, parentOutcome: record!.digest }, [record!.digest])
+    evil.tellAll(evil.proposal(keeper))
+    await decide()
+    for (const index of [0, 1, 2]) await net.status(index, status => status.pendingRecords === 0)
+  })
+
   it('are no more than a block may hold, and leave with the block, also after a restart', async () => {
     const setting = await setUp()
     const { decide, net } = setting

@@ -2,6 +2,7 @@
 // stored, and then becomes work.
 
 import type { Input } from '../../consensus/types.ts'
+import { bytesEqual } from '../../proto/bytes.ts'
 import type { Block } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -47,7 +48,7 @@ export interface AdmissionPorts {
   /** Writes at once, between two turns of the loop. */
   forget(operations: readonly WriteOp[]): Promise<void>
   push(...inputs: readonly Input[]): void
-  /** Blocks above the final one that may still become final. */
+  /** Blocks above the final one that may still become final, and need their records here. */
   blocks(): Iterable<Block>
   /** Something went wrong here, not caused by a sender. */
   failed(error: unknown): void
@@ -82,7 +83,9 @@ export class Admission {
     // them again.
     const digest = digestOfRecordBytes(bytes)
     const held = this.#ports.mempool.get(digest)
-    const signed = held?.signed ?? decodeHashedRecord(withoutRest(bytes), digest)
+    // One that only a proposal brought is passed on now, as it came: other bytes may have a false signature.
+    const isSame = held && (!held.isProposedOnly || bytesEqual(held.signed.bytes, bytes))
+    const signed = isSame ? held.signed : decodeHashedRecord(withoutRest(bytes), digest)
     allow(signed)
     return { state: held && !held.isProposedOnly ? 'known' : this.#hold(signed, false), signed }
   }
@@ -118,7 +121,7 @@ export class Admission {
       })
     const isLasting = !isProposedOnly && this.#hasAmpleBudget(signed.record.signer)
     this.#ports.write(heldRecordOperations(digest, signed.bytes, isProposedOnly, isLasting))
-    if (!isProposedOnly) this.#admit(signed)
+    if (!isProposedOnly) this.#admit(mempool.get(digest)!.signed)
     this.#ports.push(...executor.recordArrived(signed))
     return 'held'
   }

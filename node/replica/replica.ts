@@ -156,7 +156,11 @@ export class Replica {
       now: Date.now,
       write: operations => this.#loop.writeLater(operations),
       forget: operations => home.database.write(operations, { sync: true }),
-      blocks: () => [...this.core.blocks.values()].map(({ block }) => block),
+      // A proposal for a later view may name anything, and would keep what any number of lost blocks brought.
+      blocks: () =>
+        [...this.core.blocks.values()]
+          .filter(({ needed, journaled, execution }) => needed || journaled || execution !== 'none')
+          .map(({ block }) => block),
       failed,
       push: (...inputs) => {
         this.#loop.push(...inputs)
