@@ -4,8 +4,9 @@ import fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { describe, expect, it } from 'vitest'
 import { bytesOfHex, concatBytes, toHex } from '../bytes.ts'
-import { encodeQuorumCertificate, encodeVote } from '../chain.ts'
+import { createBlock, encodeProposal, encodeQuorumCertificate, encodeVote } from '../chain.ts'
 import { errorCodes } from '../errors.ts'
+import { zeroDigest } from '../hash.ts'
 import { limits } from '../limits.ts'
 import { type RecordKind, recordKinds } from '../records.ts'
 import { arbitraryBytes, arbitraryDigest } from '../testing/arbitrary.ts'
@@ -218,6 +219,22 @@ describe('limits', () => {
     expect(decodeConsensusFrame(encodeConsensusFrame({ type: 'certificate', bytes: largest }))).toMatchObject({
       type: 'certificate',
     })
+    const heading = { network: digest, height: 1, view: 1, parent: digest, parentOutcome: digest, time: 1 }
+    const records = Array.from({ length: limits.proposalRecords }, (_, at) => digestOfName(String(at)))
+    const nullification = {
+      ...certificate!,
+      kind: 'nullify',
+      digest: zeroDigest,
+      outcome: zeroDigest,
+      signatures,
+    } as const
+    const proposal = encodeProposal({
+      block: createBlock(heading, records),
+      signature: new Uint8Array(64),
+      parentCertificate: { ...nullification, kind: 'notarize', digest, outcome: digest },
+      nullifications: Array(limits.proposalGap).fill(nullification),
+    })
+    expect(encodeConsensusFrame({ type: 'proposal', bytes: proposal }).length).toBeLessThan(limits.frameBytes)
     const vote = encodeVote({
       kind: 'finalize',
       view: 1,
