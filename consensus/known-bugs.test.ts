@@ -1,5 +1,6 @@
 // Bugs that other implementations of this family of protocols have had, each with a test that would find it here.
 import { describe, expect, test } from 'vitest'
+import { bounds } from './state.ts'
 import {
   certificate,
   certificatesIn,
@@ -14,8 +15,7 @@ import {
   toyOutcome,
   vote,
   votesIn,
-} from './lone.ts'
-import { bounds } from './state.ts'
+} from './testing/lone.ts'
 import type { Effect, JournalEntry } from './types.ts'
 
 const { timeoutMs } = defaultTiming

@@ -1,9 +1,9 @@
 // Rules 10 and 3c: timeouts adapt to the network, and block times stay near the clocks. The core is validator 0 of
 // four unless a test says otherwise.
 import { describe, expect, test } from 'vitest'
-import { certificate, child, defaultTiming, genesis, Lone, only, record, votesIn } from './lone.ts'
 import { statusOf } from './queries.ts'
 import { bounds } from './state.ts'
+import { certificate, child, defaultTiming, genesis, Lone, only, record, votesIn } from './testing/lone.ts'
 
 const { timeoutMs, driftMs } = defaultTiming
 const one = child(genesis.block, 1, { records: [record(1)] })

@@ -2,6 +2,9 @@
 // unless a test says otherwise.
 import { describe, expect, test } from 'vitest'
 import { zeroDigest } from '../proto/hash.ts'
+import { heldVotesOf } from './queries.ts'
+import { cloneCore, journalKeep, step } from './simplex.ts'
+import { bounds } from './state.ts'
 import {
   certificate,
   certificatesIn,
@@ -17,10 +20,7 @@ import {
   toyOutcome,
   vote,
   votesIn,
-} from './lone.ts'
-import { heldVotesOf } from './queries.ts'
-import { cloneCore, journalKeep, step } from './simplex.ts'
-import { bounds } from './state.ts'
+} from './testing/lone.ts'
 import type { HeldVotes, JournalEntry } from './types.ts'
 
 const { timeoutMs } = defaultTiming

@@ -4,6 +4,8 @@ import { describe, expect, test } from 'vitest'
 import { type Block, createBlock } from '../proto/chain.ts'
 import { zeroDigest } from '../proto/hash.ts'
 import { limits } from '../proto/limits.ts'
+import { statusOf } from './queries.ts'
+import { createCore, step } from './simplex.ts'
 import {
   certificate,
   certificatesIn,
@@ -20,9 +22,7 @@ import {
   toyOutcome,
   vote,
   votesIn,
-} from './lone.ts'
-import { statusOf } from './queries.ts'
-import { createCore, step } from './simplex.ts'
+} from './testing/lone.ts'
 
 const { timeoutMs, idleMs, driftMs } = defaultTiming
 const one = child(genesis.block, 1, { records: [record(1)] })

@@ -1,9 +1,20 @@
 // Rule 9, the window of views, and what a shell need not even verify. The core is validator 0 of four.
 import { describe, expect, test } from 'vitest'
 import { zeroDigest } from '../proto/hash.ts'
-import { certificate, child, defaultTiming, genesis, Lone, only, proposal, record, toyOutcome, vote } from './lone.ts'
 import { certificatesFor, heldVotesOf, isBlockMissing, isCertificateMissing, isWanted, statusOf } from './queries.ts'
 import { bounds } from './state.ts'
+import {
+  certificate,
+  child,
+  defaultTiming,
+  genesis,
+  Lone,
+  only,
+  proposal,
+  record,
+  toyOutcome,
+  vote,
+} from './testing/lone.ts'
 import type { Message } from './types.ts'
 
 const one = child(genesis.block, 1, { records: [record(1)] })

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Vote } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import { child, genesis, record, toyOutcome, vote as voteOf } from '../lone.ts'
+import { child, genesis, record, toyOutcome, vote as voteOf } from '../testing/lone.ts'
 import type { FinalBlock } from '../types.ts'
 import { createAgreement } from './agreement.ts'
 import type { Observation } from './invariant.ts'

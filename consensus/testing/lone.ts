@@ -8,10 +8,10 @@ import {
   type QuorumCertificate,
   type Vote,
   type VoteKind,
-} from '../proto/chain.ts'
-import { type Digest, zeroDigest } from '../proto/hash.ts'
-import { type Core, createCore, step } from './simplex.ts'
-import type { CoreConfig, Effect, FinalBlock, Input, Restored, Timing } from './types.ts'
+} from '../../proto/chain.ts'
+import { type Digest, zeroDigest } from '../../proto/hash.ts'
+import { type Core, createCore, step } from '../simplex.ts'
+import type { CoreConfig, Effect, FinalBlock, Input, Restored, Timing } from '../types.ts'
 
 export const defaultTiming: Timing = { timeoutMs: 1000, idleMs: 10_000, driftMs: 500 }
 const network: Digest = 'ab'.repeat(32)
