@@ -14,7 +14,11 @@ const tokenBytes = 200
 
 export class UnpaidStorage {
   /** When each user's bytes will have been paid off, by the monotonic clock. */
-  readonly #dueAt = new LRUCache<string, number>({ max: 100_000 })
+  readonly #dueAt = new LRUCache<string, number>({
+    // with `max`, the memory for all of them would be set aside at each start
+    maxSize: 100_000,
+    sizeCalculation: () => 1,
+  })
 
   /** Counts a payment of so many tokens that was stored and refused. */
   count(user: string, tokens: number): void {

@@ -12,7 +12,11 @@ const msPerByteMost = 1 / 200
 /** The generic cell rate algorithm (ITU-T I.371), in milliseconds of work. */
 export class TimeShares {
   /** When each peer's work so far would be done at its share, by the monotonic clock. */
-  readonly #dueAt = new LRUCache<string, number>({ max: networkLimits.penaltyPeers })
+  readonly #dueAt = new LRUCache<string, number>({
+    // with `max`, each instance would set memory aside for all of them
+    maxSize: networkLimits.penaltyPeers,
+    sizeCalculation: () => 1,
+  })
 
   /** Counts work that was done for a peer. It began at `begun`, if it was timed. */
   charge(peerId: string, workMs: number, begun = performance.now()): void {
