@@ -359,3 +359,12 @@ it('proposes no record whose only predecessor at hand is by another certificate,
   mempool.newlyReady('s', start)
   expect(choose(mempool)).toEqual([stolen!.digest, renewed.digest])
 })
+
+it('counts a record that came twice by the copy that it keeps', () => {
+  const [parked, signed] = chain('a', 2) as [SignedRecord, SignedRecord]
+  const mempool = poolOf([parked])
+  mempool.add({ ...signed, bytes: new Uint8Array(limits.poolBytesPerClient / 2) }, 's', true)
+  mempool.add(signed, 's')
+  mempool.remove([signed.digest])
+  expect(mempool.add({ ...signed, bytes: new Uint8Array(limits.poolBytesPerClient) }, 's')).toBe('full')
+})

@@ -124,9 +124,10 @@ export class Mempool {
    * proposal brought needs no quota. If it arrives another way too, it comes under the quota and is `added`.
    */
   add(signed: SignedRecord, sequence: string, isProposedOnly = false): Added {
-    const { digest, record, bytes } = signed
+    const known = this.#held.get(signed.digest)
+    // The copy that stays is what counts, and another signature may have another length.
+    const { digest, record, bytes } = known?.signed ?? signed
     const client = record.signer
-    const known = this.#held.get(digest)
     if (known && (isProposedOnly || !known.isProposedOnly)) return 'known'
     if (!isProposedOnly && !this.#hasRoom(client, bytes.length)) {
       const { turnedAway } = this.#clients.get(client)!
