@@ -24,6 +24,7 @@ export class Following implements Request {
   readonly id: number
   readonly #kinds: readonly RecordKind[]
   readonly #context: RequestContext
+  readonly #fromHeight: number
   /** First height that is not completely ready for delivery. */
   #next: number
   /** Height up to which each followed validator has sent everything. */
@@ -42,6 +43,7 @@ export class Following implements Request {
 
   constructor(id: number, fromHeight: number, kinds: readonly RecordKind[], context: RequestContext) {
     this.id = id
+    this.#fromHeight = fromHeight
     this.#next = fromHeight
     this.#kinds = kinds
     this.#context = context
@@ -71,7 +73,8 @@ export class Following implements Request {
     // Blocks are sent in order, so this one says that those before it are complete.
     if (height - 1 > reported) this.#report(from, height - 1)
     const isFull = (this.#keptBytes.get(from) ?? 0) > clientSettings.followedBytes
-    if (isFull && height !== this.#sending.get(from)) this.#stop(from)
+    // Not in the first block, or a liar could have following start anew for ever without any progress.
+    if (isFull && height > this.#fromHeight && height !== this.#sending.get(from)) this.#stop(from)
     this.#sending.set(from, height)
     if (this.#stopped.has(from) || this.#held.has(digest)) return
     this.#held.set(digest, { answer, from })
