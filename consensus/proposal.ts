@@ -111,7 +111,7 @@ function createProposal(turn: Turn, extension: Extension, records: readonly Dige
     parentCertificate: certificate,
     // Voters have older ones or fetch them, so a proposal stays within its limit however long the network was
     // nullifying.
-    nullifications: nullifications.slice(-limits.proposalGap),
+    nullifications: nullifications.slice(-limits.attachedNullifications),
   }
 }
 

@@ -218,7 +218,7 @@ describe('rule 2: propose', () => {
     for (let view = 1; view < leading; view++) lone.certificate('nullify', view)
     const effects = lone.feed({ type: 'built', view: leading, parent: genesis.block.digest, records: [] })
     const attached = proposalsIn(effects)[0]?.nullifications.map(({ view }) => view) ?? []
-    expect(attached).toHaveLength(limits.proposalGap)
+    expect(attached).toHaveLength(limits.attachedNullifications)
     expect(attached.at(-1)).toBe(leading - 1)
   })
 

@@ -76,8 +76,10 @@ export const limits = {
   poolRecordsPerClient: 8_192,
   /** Bytes of one client's records that may wait in a validator's mempool. */
   poolBytesPerClient: 64 * MiB,
-  /** Nullifications in a proposal. So many fit into a frame even if all validators have signed each. */
-  proposalGap: 240,
+  /** Nullifications that a proposal may carry. */
+  proposalGap: 256,
+  /** Those that a leader attaches: so many fit into a frame even if all validators have signed each. */
+  attachedNullifications: 240,
   /** Bytes of one frame between validators; the largest is a proposal with its certificates. */
   frameBytes: 2 * MiB,
   /** Bytes of one frame between a client and a validator: a record, or the whole answer to one. */

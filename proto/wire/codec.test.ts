@@ -232,7 +232,7 @@ describe('limits', () => {
       block: createBlock(heading, records),
       signature: new Uint8Array(64),
       parentCertificate: { ...nullification, kind: 'notarize', digest, outcome: digest },
-      nullifications: Array(limits.proposalGap).fill(nullification),
+      nullifications: Array(limits.attachedNullifications).fill(nullification),
     })
     expect(encodeConsensusFrame({ type: 'proposal', bytes: proposal }).length).toBeLessThan(limits.frameBytes)
     const vote = encodeVote({
