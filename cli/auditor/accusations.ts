@@ -45,8 +45,11 @@ const together = (parts: readonly Made[]): Made => ({
   isComplete: parts.every(({ isComplete }) => isComplete),
 })
 
-/** Milliseconds that another member has to answer. */
+/** Milliseconds that another auditor has for all its answers in one listing. The next listing asks for the rest. */
 const askMs = 5_000
+
+/** Milliseconds that a listing has waited for each auditor. */
+type Waited = Map<string, number>
 
 /** Reads payments from `GET /payloads/DIGEST` and from findings. Throws `bad_input`, `malformed`, `bad_certificate`. */
 function materialOf(value: unknown, network: Digest): Material {
@@ -73,25 +76,25 @@ export class Accusations {
   /** Returns all evidence without duplicates. */
   async all(): Promise<unknown[]> {
     const pieces = new Set<string>()
-    const silent = new Set<string>()
+    const waited: Waited = new Map()
     for await (const { id, finding } of this.#findings.kept())
-      for (const json of await this.#of(id, finding, silent)) pieces.add(json)
+      for (const json of await this.#of(id, finding, waited)) pieces.add(json)
     return [...pieces].map(json => JSON.parse(json) as unknown)
   }
 
   /** A finding never changes, and neither does the evidence made from it. */
-  async #of(id: Digest, finding: Finding, silent: Set<string>): Promise<readonly string[]> {
+  async #of(id: Digest, finding: Finding, waited: Waited): Promise<readonly string[]> {
     const key = actorKey(actorPrefixes.accusation, id)
     const row = this.#context.store.database.get(key)
     if (row) return JSON.parse(Buffer.from(row).toString('utf8')) as string[]
-    const { evidence, isComplete } = await this.#make(finding, silent)
+    const { evidence, isComplete } = await this.#make(finding, waited)
     const value = new TextEncoder().encode(toJson(evidence))
     if (isComplete) await this.#context.write([{ operations: [{ type: 'put', key, value }] }])
     return evidence
   }
 
-  async #make(finding: Finding, silent: Set<string>): Promise<Made> {
-    if (finding.kind === 'invalid_tokens') return this.#ofVerdict(finding, silent)
+  async #make(finding: Finding, waited: Waited): Promise<Made> {
+    if (finding.kind === 'invalid_tokens') return this.#ofVerdict(finding, waited)
     const { network } = this.#context.home
     const { payment, presentation, vendorCertificate } = materialOf(finding.presented, network)
     const accuse = (claim: Claim, ...more: Uint8Array[]): Made => ({
@@ -111,7 +114,7 @@ export class Accusations {
       }
       case 'wrong_auditor': {
         // the vendor sold it twice if the auditor named by the payment has it too
-        const there = await this.#shownBy(payment.auditor, finding.payload, silent)
+        const there = await this.#shownBy(payment.auditor, finding.payload, waited)
         if (!there) return owed
         const claim = { kind: 'double_selling', presentations: [there.presentation, presentation] } as const
         return accuse(claim, there.vendorCertificate)
@@ -120,7 +123,7 @@ export class Accusations {
   }
 
   /** Makes evidence from what a block's certified answer says about one payment. */
-  async #ofVerdict({ payload, user, block, transaction }: Finding, silent: Set<string>): Promise<Made> {
+  async #ofVerdict({ payload, user, block, transaction }: Finding, waited: Waited): Promise<Made> {
     const { store, home } = this.#context
     const kept = store.payments.presented(payload)
     const answer = store.blockAnswer(String(user), Number(block))?.answer
@@ -128,7 +131,7 @@ export class Accusations {
     const place = Number(transaction)
     const { tokens } = decodeTransactionVerdict(answer.transactionLeaves[place]!)
     const prove = (token: number): VerdictProof => createProof(answer, home.network, { transaction: place, token })
-    const spent = await this.#doubleSpendings({ payload, user: String(user), kept, tokens, prove, silent })
+    const spent = await this.#doubleSpendings({ payload, user: String(user), kept, tokens, prove, waited })
     const { payment } = kept
     const certificates = [kept.certificate]
     const unpublished = firstOfEach(tokens, token => (isBanksFault(token) ? token.bank : undefined)).map(token =>
@@ -174,9 +177,9 @@ export class Accusations {
     readonly kept: KeptPayment
     readonly tokens: readonly TokenVerdict[]
     readonly prove: (token: number) => VerdictProof
-    readonly silent: Set<string>
+    readonly waited: Waited
   }): Promise<Made> {
-    const { payload, user, kept, tokens, prove, silent } = about
+    const { payload, user, kept, tokens, prove, waited } = about
     const evidence: string[] = []
     let isComplete = true
     const spentIn = ({ charged, firstUse }: TokenVerdict): Digest | undefined =>
@@ -185,7 +188,7 @@ export class Accusations {
       const { payload: firstPayload, record } = tokens[token]!.firstUse!
       const first =
         this.#context.store.payments.presented(firstPayload) ??
-        (await this.#shownBy(await this.#auditorOf(user, record), firstPayload, silent))
+        (await this.#shownBy(await this.#auditorOf(user, record), firstPayload, waited))
       if (!first) {
         isComplete = false
         continue
@@ -212,20 +215,25 @@ export class Accusations {
   }
 
   /** Asks another auditor for a payment. One that does not answer is not asked again for this listing. */
-  async #shownBy(name: string | undefined, payload: Digest, silent: Set<string>): Promise<Material | undefined> {
+  async #shownBy(name: string | undefined, payload: Digest, waited: Waited): Promise<Material | undefined> {
     const { home } = this.#context
-    if (name === undefined || name === home.name || silent.has(name)) return undefined
+    if (name === undefined || name === home.name) return undefined
+    const before = waited.get(name) ?? 0
+    if (before >= askMs) return undefined
+    const begun = performance.now()
     const path = `/payloads/${payload}`
     try {
-      const caller = { identity: identityOf(home), checks: this.#checks, limitMs: askMs }
+      const caller = { identity: identityOf(home), checks: this.#checks, limitMs: askMs - before }
       const reply = await signedCall(caller, serviceNamed(home.servicesFile, name, 'auditor'), 'GET', path)
       const shown = materialOf(reply, home.network)
       return paymentDigest(home.network, shown.payment) === payload ? shown : undefined
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
-      if (error.code !== 'not_found') silent.add(name)
+      if (error.code !== 'not_found') waited.set(name, askMs)
       this.#context.log({ kind: 'not_shown', by: name, path, code: error.code })
       return undefined
+    } finally {
+      waited.set(name, (waited.get(name) ?? 0) + performance.now() - begun)
     }
   }
 

@@ -2,6 +2,7 @@
 // decides whether it proves anything.
 
 import type { WriteOp } from '../../node/storage/database.ts'
+import { readInPages } from '../../node/storage/database.ts'
 import { toBase64, toHex } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import { type SignedStatement, statementToJson } from '../../proto/statements.ts'
@@ -92,7 +93,7 @@ export class Findings {
 
   /** Yields everything stored, in no particular order, with its id. */
   async *kept(): AsyncGenerator<{ readonly id: Digest; readonly finding: Finding }> {
-    for await (const [key, row] of this.#context.store.database.iterate(actorRange(actorPrefixes.finding))) {
+    for await (const [key, row] of readInPages(this.#context.store.database, actorRange(actorPrefixes.finding))) {
       const { finding } = JSON.parse(Buffer.from(row).toString('utf8')) as { finding: Finding }
       yield { id: toHex(key.subarray(1)), finding }
     }

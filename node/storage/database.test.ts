@@ -1,10 +1,11 @@
 // Tests both databases against the port's contract, and what only the memory database models.
+
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { describeDatabase, rowsOf } from '../testing/storage/database-suite.ts'
-import { fromStored, toStored, verifyValues, type WriteOp } from './database.ts'
+import { fromStored, readInPages, toStored, verifyValues, type WriteOp, wholeRange } from './database.ts'
 import { CorruptionError } from './errors.ts'
 import { blockKey, prefixes, rangeOf } from './keys.ts'
 import { openLevelDatabase } from './level-database.ts'
@@ -85,4 +86,17 @@ describe('memory database as a disk', () => {
     expect(() => sound.get(blockKey(1))).toThrow(CorruptionError)
     expect(sound.get(blockKey(2))).toEqual(Uint8Array.of(1))
   })
+})
+
+test.for([false, true])('pages give the same rows as an iterator (reverse: %s)', async reverse => {
+  const database = createMemoryDatabase()
+  // some keys continue others
+  const keys = Array.from({ length: 600 }, (_, at) => Uint8Array.of(1, at >> 2, ...Array(at % 4).fill(0)))
+  await database.write(
+    keys.map(key => ({ type: 'put', key, value: key })),
+    { sync: true },
+  )
+  const read: Uint8Array[] = []
+  for await (const [key] of readInPages(database, { ...wholeRange, reverse })) read.push(Uint8Array.from(key))
+  expect(read).toEqual(reverse ? keys.toReversed() : keys)
 })

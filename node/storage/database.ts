@@ -88,3 +88,23 @@ export async function verifyValues(database: Database): Promise<number> {
   for await (const _row of database.iterate(wholeRange)) rows++
   return rows
 }
+
+const rowsAtOnce = 256
+
+/**
+ * Yields rows like `iterate`, for a reader that waits for others in between: an open iterator would keep
+ * the store from freeing memory and files. Rows that change meanwhile may show either way.
+ */
+export async function* readInPages(
+  database: Database,
+  options: Omit<IterateOptions, 'limit'>,
+): AsyncGenerator<readonly [Uint8Array, Uint8Array]> {
+  for (let rest = options; ; ) {
+    const page: (readonly [Uint8Array, Uint8Array])[] = []
+    for await (const row of database.iterate({ ...rest, limit: rowsAtOnce })) page.push(row)
+    yield* page
+    if (page.length < rowsAtOnce) return
+    const [last] = page.at(-1)!
+    rest = rest.reverse ? { ...rest, lt: last } : { ...rest, gte: Uint8Array.of(...last, 0) }
+  }
+}
