@@ -10,6 +10,7 @@ import { AuditorWorld } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
 import { toMupibError } from './errors.ts'
+import { LedgerShares } from './ledger-shares.ts'
 import { paymentDigest, returnTo } from './payment.ts'
 
 let net: TestNetwork
@@ -79,4 +80,19 @@ it('nobody uses up what an auditor may add to the ledger in a day', async () => 
   expect(await greedy()).toEqual(['rate_limited', 10])
   await auditor.close()
   await world.close()
+})
+
+it('what goes to the ledger beyond a share makes the wait longer', () => {
+  const waitAfter = (records: number): number => {
+    const shares = new LedgerShares(net.genesis)
+    shares.check('alice')
+    for (let count = 0; count < records; count++) shares.count('alice', 50_000)
+    try {
+      shares.check('alice')
+      return 0
+    } catch (error) {
+      return Number(toMupibError(error).fields.retryAfterMs)
+    }
+  }
+  expect(waitAfter(10)).toBeGreaterThan(2 * waitAfter(1))
 })

@@ -21,24 +21,22 @@ export class LedgerShares {
 
   /** Counts a record of about this many bytes against somebody's share. Throws `rate_limited`. */
   take(customer: string, recordBytes: number): void {
-    this.#refuse(this.count(customer, recordBytes))
+    this.check(customer)
+    this.count(customer, recordBytes)
   }
 
   /** Throws `rate_limited` if somebody has used up a share. */
   check(customer: string): void {
-    this.#refuse(this.#budget.spend(customer, 0, performance.now()))
-  }
-
-  /** Counts a record that goes to the ledger in any case. Returns the milliseconds until there is room for it. */
-  count(customer: string, recordBytes: number): number {
-    return this.#budget.spend(customer, recordOverhead + copiesMax * recordBytes, performance.now())
-  }
-
-  #refuse(retryAfterMs: number): void {
+    const retryAfterMs = this.#budget.spend(customer, 0, performance.now())
     if (retryAfterMs === 0) return
     throw new MupibError('rate_limited', 'the caller has used up a fair share of what may go to the ledger in a day', {
       hint: `try again in ${Math.ceil(retryAfterMs / 60_000)} min`,
       retryAfterMs,
     })
+  }
+
+  /** Counts a record that goes to the ledger in any case, also beyond the share. */
+  count(customer: string, recordBytes: number): void {
+    this.#budget.charge(customer, recordOverhead + copiesMax * recordBytes)
   }
 }
