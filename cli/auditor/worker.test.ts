@@ -105,3 +105,15 @@ it('serves other banks while one does not answer', async () => {
   workers.add(2, 'honest')
   await vi.waitFor(() => expect(workers.open()).toEqual(['stalling']))
 })
+
+it('tries an item again at once if it was told to while the item was failing', async () => {
+  let tries = 0
+  const worker: Worker<string> = new Worker({
+    open: new Map([[1, 'transfer']]),
+    ...quiet(),
+    send: async (_, done) => (++tries === 1 ? worker.retry() : done(1)),
+  })
+  worker.start()
+  await new Promise(setImmediate)
+  expect(worker.open.size).toBe(0)
+})

@@ -30,6 +30,8 @@ export class Worker<T> {
   /** Earliest time of the next attempt. */
   #nextAt = 0
   #isGathering = false
+  /** Since the last attempt began, whose failures then say nothing about the next. */
+  #isRetried = false
   readonly #options: WorkerOptions<T>
   #wake: () => void = () => {}
   #running: Promise<void> = Promise.resolve()
@@ -54,6 +56,7 @@ export class Worker<T> {
 
   /** Sends everything now, stuck items as well. */
   retry(): void {
+    this.#isRetried = true
     this.#stuck.clear()
     this.#retryAt = undefined
     this.#nextAt = 0
@@ -106,6 +109,7 @@ export class Worker<T> {
   /** Returns whether anything was done. */
   async #attempt(due: ReadonlyMap<number, T>): Promise<boolean> {
     const left = new Set(due.keys())
+    this.#isRetried = false
     try {
       await this.#options.send(due, number => {
         left.delete(number)
@@ -117,7 +121,7 @@ export class Worker<T> {
       this.lastFailure = failure.code
       this.#options.onFailure(failure)
     }
-    for (const number of left) this.#stuck.add(number)
+    if (!this.#isRetried) for (const number of left) this.#stuck.add(number)
     if (left.size === 0) this.lastFailure = undefined
     return left.size < due.size
   }
