@@ -10,6 +10,7 @@ export class People {
   readonly #store: TrustStore
   /** By public key in hex. */
   readonly #people = new Map<string, Person>()
+  readonly #keysByName = new Map<string, Set<string>>()
   /** The newest key for each replaced one. */
   readonly #successors = new Map<string, string>()
 
@@ -25,6 +26,7 @@ export class People {
 
   #add(key: string, person: Person): void {
     this.#people.set(key, person)
+    this.#keysByName.set(person.name, (this.#keysByName.get(person.name) ?? new Set<string>()).add(key))
     // a replaced key replaces none itself, so there is always one newest key
     if (!this.#successors.has(key)) for (const replaced of person.replacedKeys) this.#successors.set(replaced, key)
   }
@@ -58,9 +60,8 @@ export class People {
    */
   keyOf(text: string): string {
     if (/^[0-9a-f]{64}$/.test(text)) return text
-    const keys = [...this.#people].flatMap(([key, { name }]) =>
-      name === text && !this.#successors.has(key) ? [key] : [],
-    )
+    const named = [...(this.#keysByName.get(text) ?? [])]
+    const keys = named.filter(key => this.nameOf(key) === text && !this.#successors.has(key))
     const [key, other] = keys
     if (key === undefined)
       throw new MupibError('not_found', `no user "${text}" has paid here`, {
