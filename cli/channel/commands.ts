@@ -53,7 +53,7 @@ function addOpen(channel: Command): void {
     chosen(
       channel.command('open').description('open a channel: the bank holds money for all its payments until it ends'),
     )
-      .option('--vendor <vendor>', 'its name in services.json, or its address')
+      .option('--vendor <vendor>', 'its name in services.json, NAME@ADDRESS, or its address alone')
       .option(
         '--payments <n>',
         'how many there may be (default: 1000, or as many as the vendor takes)',

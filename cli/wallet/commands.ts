@@ -117,7 +117,7 @@ interface PayOptions extends UserOptions {
 function addPay(user: Command): void {
   withExamples(
     chosen(user.command('pay').description('pay a vendor for an item'))
-      .requiredOption('--vendor <vendor>', 'its name in services.json, or its address')
+      .requiredOption('--vendor <vendor>', 'its name in services.json, NAME@ADDRESS, or its address alone')
       .requiredOption('--item <item>', 'what to buy')
       .option('--price <amount>', "in minor units (default: the vendor's listed price)")
       .option('--deadline <seconds>', 'how long the auditor may take the payment', wholeNumber(1, 86_400))
@@ -136,7 +136,7 @@ function addPay(user: Command): void {
         }),
       ),
     'mupib user pay --vendor kiosk --item newspaper --price 5 --user alice',
-    'mupib user pay --vendor http://127.0.0.1:4300 --item newspaper --price 5 --deadline 60 --user alice',
+    'mupib user pay --vendor kiosk@http://127.0.0.1:4300 --item newspaper --price 5 --deadline 60 --user alice',
   )
 }
 

@@ -115,17 +115,18 @@ export class Counterparties {
   }
 
   /**
-   * Returns a vendor's offer, by its name in services.json or its address, asking at most every few seconds. Throws
+   * Returns a vendor's offer, by its name in services.json, its address, or `name@address`, asking at most every few seconds. Throws
    * `unreachable`, `bad_certificate`, `wrong_role`, `bad_signature`.
    */
   async offer(vendor: string): Promise<KnownVendor> {
-    const url = /^https?:\/\//.test(vendor) ? vendor : serviceNamed(this.#home.servicesFile, vendor, 'vendor').base
+    const [, named, address] = /^(?:([^@/]+)@)?(https?:\/\/.*)$/.exec(vendor) ?? [vendor, vendor]
+    const url = address ?? serviceNamed(this.#home.servicesFile, vendor, 'vendor').base
     let heard = this.#offers.get(url)
-    if (!heard || performance.now() - heard.heardAt > offerMs) heard = await this.#askOffer(url, vendor)
+    if (!heard || performance.now() - heard.heardAt > offerMs) heard = await this.#askOffer(url, named)
     // it may have been revoked since
     const { name } = this.#checks.check(heard.certificate, ['vendor'], Date.now())
-    if (vendor !== url && vendor !== name)
-      throw new MupibError('bad_signature', `${url} is the vendor ${name}, not ${vendor}`)
+    if (named !== undefined && named !== name)
+      throw new MupibError('bad_signature', `${url} is the vendor ${name}, not ${named}`)
     return heard.vendor
   }
 
@@ -135,9 +136,9 @@ export class Counterparties {
   }
 
   /** Only a signed offer counts, since the wallet pays what it says. */
-  async #askOffer(url: string, wanted: string): Promise<HeardOffer> {
+  async #askOffer(url: string, named: string | undefined): Promise<HeardOffer> {
     const heardAt = performance.now()
-    const signer = wanted === url ? await nameAt(url) : wanted
+    const signer = named ?? (await nameAt(url))
     const peer = { base: url, name: signer, role: 'vendor' } as const
     const offer = await this.#ask<Record<string, unknown>>(peer, 'GET', '/offer', undefined)
     const certificate = this.#checks.check(certificateBytes(String(offer.certificate)), ['vendor'], Date.now())

@@ -340,6 +340,16 @@ describe('a payment that nobody answers', () => {
     expect(counts(wallet)).toEqual([2, 0, 0])
   })
 
+  it('is made only to the vendor that is named with an address', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(2)
+    await world.till('kiosk')
+    const address = world.urlOf('kiosk')
+    await expect(wallet.pay(newspaper(`baker@${address}`))).rejects.toMatchObject({ code: 'bad_signature' })
+    expect((await wallet.pay(newspaper(`kiosk@${address}`))).entry.state).toBe('delivered')
+  })
+
   it('is not settled by statements that vendor and auditor did not sign, or that are about another payment', async () => {
     const { world, auditor } = await setUp()
     const wallet = await world.wallet('alice', 10)

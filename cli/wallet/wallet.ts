@@ -45,7 +45,7 @@ export interface WalletOptions {
 }
 
 export interface Purchase {
-  /** A vendor's name in services.json, or its address. */
+  /** A vendor's name in services.json, its address, or `name@address`. */
   readonly vendor: string
   readonly item: string
   /** In minor units; by default the vendor's listed price. */
