@@ -61,7 +61,8 @@ export class Reputations {
     if (!this.#proves(evidence, channel, reporter))
       throw new MupibError('bad_proof', `this does not prove ${kind.replaceAll('_', ' ')}`)
     await this.#context.books.run(async () => {
-      if (reputations.has(key, { kind, channel })) return
+      // a client could report itself on invented terms without end
+      if (reputations.has(key, { kind, channel }) || (await this.of(key)).reputation === 0) return
       await this.#context.write([reputations.put(key, { kind, channel, time: Date.now() })])
       this.#context.log({ kind: 'misconduct', account: key, what: kind, channel })
     })
