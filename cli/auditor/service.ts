@@ -30,6 +30,9 @@ interface OfUser {
   Querystring: { user?: string }
 }
 
+/** No scan, because it waits for other auditors; but a caller may list only a few times a second. */
+const findingsWork = 1_000
+
 /** Creates the routes of an auditor. `operations` are its operator's, on the same auditor. */
 export function createAuditorServer(
   auditor: Auditor,
@@ -48,7 +51,7 @@ export function createAuditorServer(
 
 function addPartyRoutes(server: FastifyInstance, auditor: Auditor, operations: AuditorOperations): void {
   const { intake, home } = auditor
-  server.get('/status', { config: { access: 'anyone' } }, () => operations.status())
+  server.get('/status', { config: { access: 'anyone', isScan: true } }, () => operations.status())
   server.post(
     '/payments',
     { config: { access: ['vendor'], work: body => workOfEach(body, auditor.checks) }, bodyLimit: bodyLimits.payment },
@@ -86,8 +89,10 @@ function addPartyRoutes(server: FastifyInstance, auditor: Auditor, operations: A
     async request => presentedMaterial(intake.payload(checkDigest(request.params.digest), callerOf(request))),
   )
   // payments concern only their parties, and evidence contains whole payments
-  server.get('/findings', { config: { access: ['self', 'auditor', 'bank', 'authority'], isScan: true } }, () =>
-    auditor.accusations.all(),
+  server.get(
+    '/findings',
+    { config: { access: ['self', 'auditor', 'bank', 'authority'], work: () => findingsWork } },
+    () => auditor.accusations.all(),
   )
 }
 

@@ -13,7 +13,6 @@ import { MupibError } from '../../proto/errors.ts'
 import { digestOf } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
-import { createAmount } from '../../proto/money.ts'
 import { createProof, verifyProof } from '../../proto/proof.ts'
 import { type LedgerRecord, signRecord, unnumbered } from '../../proto/records.ts'
 import { createTestChannel, settleClaim, type TestChannel } from '../../proto/testing/channel.ts'
@@ -141,14 +140,6 @@ describe('a channel', () => {
     ])
     expect(await bank.books()).toMatchObject({ own: { escrow: 0n }, check: { holds: true } })
     expect(await bank.openChannel(party)).toMatchObject({ status: { state: 'settled' } })
-  })
-
-  it('stays refused if somebody repeats the request after a deposit', async () => {
-    const party = await agree({ unit: 11n })
-    await expect(bank.openChannel(party)).rejects.toMatchObject({ code: 'insufficient_funds' })
-    await bank.deposit(party.user, createAmount(100_000n), 'more')
-    await expect(bank.openChannel(party)).rejects.toMatchObject({ code: 'insufficient_funds' })
-    await bank.openChannel(await agree({ unit: 11n }, party))
   })
 
   it('is refused where terms, parties or money are not as they must be', async () => {
@@ -421,6 +412,15 @@ describe('reputation', () => {
     expect(balances(party)).toEqual([100n, 0n])
     await reopen()
     expect(await bank.reputation(party.user)).toMatchObject({ reputation: 50 })
+    // invented channels add nothing below 0
+    for (const unit of [4n, 5n]) {
+      Object.assign(party, await agree({ unit }, party))
+      const { findings } = await bank.reportMisconduct(
+        shown(signed('a song'), signed('a film')),
+        party.client.publicKey,
+      )
+      expect(findings).toHaveLength(2)
+    }
   })
 
   it('falls by a bad lock that the vendor of an open channel reports; a good one is looked at once', async () => {

@@ -36,7 +36,6 @@ import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { fundsError, noAccountError } from './errors.ts'
-import { RefusedOpenings } from './refused-openings.ts'
 import { isFormerKey } from './reputation.ts'
 import { checkReputation } from './reputation-store.ts'
 
@@ -48,7 +47,6 @@ export class Channels implements ChannelOwner {
   readonly #client: LedgerClient
   /** Channels about which the ledger is being asked. */
   readonly #asking = new Set<Digest>()
-  readonly #refusals = new RefusedOpenings()
   #isRecovered = false
   #isStopped = false
   #timer: NodeJS.Timeout | undefined
@@ -94,18 +92,13 @@ export class Channels implements ChannelOwner {
     const known = channels.file(channel)
     // a repeat gets its old answer, however late it comes, even after the bank's certificate was renewed
     if (known) return known
+    const { terms } = request
     const now = Date.now()
     // any valid certificate of the bank will do; the ledger checks the bank's signature against its key
     const own = home.members.validOf(home.members.named('bank', home.name), now)
     const usable = own.filter(({ publicKey }) => bytesEqual(publicKey, home.key.publicKey))
     const certificates = usable.map(({ fingerprint }) => fingerprint)
     checkOpening(request, { network: home.network, certificates }, now)
-    return this.#refusals.attempt(toHex(request.terms.client), channel, () => this.#sign(channel, request))
-  }
-
-  async #sign(channel: Digest, request: OpeningRequest): Promise<ChannelFile> {
-    const { channels, home } = this.#context
-    const { terms } = request
     await this.#checkParty(terms.client, 'client')
     await this.#checkParty(terms.vendor, 'vendor')
     await this.#context.checkUnpledged(toHex(terms.client), channelEscrow(terms))

@@ -71,7 +71,9 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
 
 async function sendStatement(reply: FastifyReply, { format }: Format, bank: Bank, key: AccountId): Promise<unknown> {
   const statement = statementToJson(bank.account(key), await bank.statement(key))
-  return format === 'csv' ? reply.type('text/csv; charset=utf-8').send(statementToCsv(statement)) : statement
+  if (format !== 'csv') return statement
+  reply.type('text/csv; charset=utf-8')
+  return statementToCsv(statement)
 }
 
 function addPartyRoutes(server: FastifyInstance, bank: Bank): void {

@@ -5,8 +5,10 @@ import { connect } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { until } from '../../node/testing/p2p.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { identify } from '../testing/bank.ts'
+import { exchange } from './exchange.ts'
 import { type Peer, signedCall } from './http.ts'
 import { CertificateChecks, certificateToText, type Identity } from './identity.ts'
 import { bodyLimits, createServer } from './server.ts'
@@ -18,7 +20,7 @@ let server: ReturnType<typeof createServer>
 let bank: Peer
 let mallory: Identity
 let bob: Identity
-/** Ends of the scans that have begun. */
+/** Ends of the slow requests that have begun. */
 let scans: ((result: object) => void)[]
 
 beforeEach(async () => {
@@ -36,6 +38,11 @@ beforeEach(async () => {
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
   server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
   server.get('/history', { config: { ...ofUsers, isScan: true } }, () => new Promise(end => scans.push(end)))
+  server.post('/slow', { config: ofUsers, bodyLimit: bodyLimits.batch }, () => new Promise(end => scans.push(end)))
+  server.post('/once', { config: ofUsers }, () => {
+    if (scans.push(() => {}) === 1) throw new MupibError('insufficient_funds', 'not yet')
+    return {}
+  })
   bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'kiosk-bank', role: 'bank' }
 })
 
@@ -68,6 +75,28 @@ function announce(by: Identity | undefined, bytes: number, to: PartyName = bank)
 }
 
 describe('a service', () => {
+  it('refuses a copy of a request that it has refused, but not a new one', async () => {
+    const request = { method: 'POST', path: '/once', body: new Uint8Array(0) }
+    const { headers } = signRequest(bob, bank, request)
+    const rest = { url: new URL('/once', bank.base), limitMs: 10_000, signal: undefined, replyBytesMax: 1_000 }
+    for (let copy = 0; copy < 2; copy++) expect((await exchange({ ...request, headers, ...rest })).status).toBe(409)
+    expect(await ask(bob, 'POST', '/once')).toEqual({})
+  })
+
+  it('counts the body of a caller who has hung up until it is done with it', async () => {
+    const { checks, body } = { checks: new CertificateChecks(mallory.roots), body: ['x'.repeat(7_000_000)] }
+    for (const begun of [1, 2]) {
+      const hanging = new AbortController()
+      const asked = signedCall({ identity: mallory, checks, signal: hanging.signal }, bank, 'POST', '/slow', body)
+      await until(() => scans.length === begun)
+      hanging.abort()
+      await expect(asked).rejects.toMatchObject({ code: 'stopped' })
+    }
+    await ask(bob, 'POST', '/notes', {}, 30_000)
+    expect(await announce(mallory, 7_000_000)).toBe('rate_limited')
+    for (const end of scans) end({})
+  })
+
   it('scans its store for each caller once at a time, and not for one who has hung up', async () => {
     await Promise.allSettled([1, 2, 3].map(() => ask(mallory, 'GET', '/history', undefined, 300)))
     const answered = ask(bob, 'GET', '/history', undefined, 30_000)

@@ -8,6 +8,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Role } from '../../proto/records.ts'
 import { parseBounded } from './bounded-json.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
+import { Refusals } from './refusals.ts'
 import { Budget, Shares } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
 import { TurnOfEach } from './turn.ts'
@@ -23,7 +24,7 @@ declare module 'fastify' {
     access?: Access
     /** Returns what a request costs besides its bytes, in units of `capacity.work`. */
     work?: (body: unknown, caller: Certificate) => number
-    /** Its cost depends on what is stored. Each caller runs one such request at a time, and pays for its duration. */
+    /** Its cost depends on what is stored. Each caller runs one such request at a time, and pays for its duration, so it must not wait for others. */
     isScan?: boolean
   }
   interface FastifyRequest {
@@ -73,8 +74,9 @@ export class Admission {
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
   readonly #openRequests = new Shares(capacity.openRequests)
   readonly #bodyBytes = new Shares(capacity.bodyBytes)
-  /** Apart from other work, because a scan may spend its time waiting. */
-  readonly #scanning = new Budget(capacity.work, capacity.workMemoryMs)
+  readonly #refusals = new Refusals()
+  /** Each function holds what its request has reserved until the function that it returns is called. */
+  readonly #holds = new WeakMap<FastifyRequest, () => () => void>()
   readonly #scans = new TurnOfEach<string>()
 
   /** `protect` keeps a connection open when others are closed for new ones. */
@@ -98,6 +100,8 @@ export class Admission {
       const caller = this.#callerOf(request, bytes)
       request.caller = caller
       if (!caller) return await this.#turn(`address ${request.ip}`, workOf(0), request)
+      const earlier = this.#refusals.of(caller.facts.fingerprint, request.signed!.digest)
+      if (earlier) throw new MupibError(earlier, 'this very request was refused before', { retryAfterMs })
       if (this.#isSelf(caller)) return
       this.#hold(caller.facts.fingerprint, bytes, reply)
       await this.#turn(caller.facts.fingerprint, workOf(bytes), request)
@@ -116,21 +120,36 @@ export class Admission {
     if (work && caller && !this.#isSelf(caller)) await this.#turn(caller.facts.fingerprint, work(body, caller), request)
   }
 
+  /** Runs a request's handler. Its caller's share stays taken until that ends, even if the caller hangs up. */
+  async handle<T>(request: FastifyRequest, handler: () => T): Promise<T> {
+    const release = this.#holds.get(request)?.()
+    try {
+      return await (request.routeOptions.config.isScan ? this.#scan(request, handler) : handler())
+    } finally {
+      release?.()
+    }
+  }
+
   /** Runs a scan after the caller's earlier ones. One that nobody waits for any more is left out. */
-  async scan<T>(request: FastifyRequest, run: () => T): Promise<T> {
-    const caller = request.caller!
-    if (this.#isSelf(caller)) return run()
-    const { fingerprint } = caller.facts
-    return this.#scans.run(fingerprint, async () => {
+  #scan<T>(request: FastifyRequest, run: () => T): T | Promise<T> {
+    const { caller } = request
+    if (caller && this.#isSelf(caller)) return run()
+    const name = caller?.facts.fingerprint ?? `address ${request.ip}`
+    return this.#scans.run(name, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
-      await this.#turn(fingerprint, 0, request, this.#scanning)
+      await this.#turn(name, 0, request)
       const begun = performance.now()
       try {
         return await run()
       } finally {
-        this.#scanning.charge(fingerprint, ((performance.now() - begun) * capacity.work) / 1_000)
+        this.#work.charge(name, ((performance.now() - begun) * capacity.work) / 1_000)
       }
     })
+  }
+
+  /** Notes that a request was refused, so that a copy of it is refused too. */
+  refused({ method, caller, signed }: FastifyRequest, { code }: MupibError): void {
+    if (method === 'POST' && caller && signed) this.#refusals.add(caller.facts.fingerprint, signed.digest, code)
   }
 
   /** Returns the caller, if allowed; undefined for an unsigned request that is open to anybody. */
@@ -157,17 +176,17 @@ export class Admission {
   }
 
   /** Waits for the caller's turn. Whoever floods the service waits for itself. */
-  async #turn(caller: string, units: number, { raw }: FastifyRequest, budget = this.#work): Promise<void> {
+  async #turn(caller: string, units: number, { raw }: FastifyRequest): Promise<void> {
     for (;;) {
-      const waitMs = budget.spend(caller, units, performance.now())
+      const waitMs = this.#work.spend(caller, units, performance.now())
       if (waitMs === 0) return
       await pause(waitMs, undefined, { ref: false })
       if (raw.socket.destroyed) throw hungUp()
     }
   }
 
-  /** Reserves part of the caller's share of requests and memory until the reply is sent. */
-  #hold(caller: string, bytes: number, { raw }: FastifyReply): void {
+  /** Reserves part of the caller's share of requests and memory until the reply is sent and the handler has ended. */
+  #hold(caller: string, bytes: number, { raw, request }: FastifyReply): void {
     // its reply would never close
     if (raw.req.socket.destroyed) throw hungUp()
     const endRequest = this.#openRequests.take(caller, 1)
@@ -178,10 +197,20 @@ export class Admission {
       throw tooMuch('bytes')
     }
     const unprotect = this.#protect(raw.req.socket)
-    raw.once('close', () => {
+    let holds = 1
+    const release = (): void => {
+      if (--holds > 0) return
       endRequest()
       freeBody()
+    }
+    raw.once('close', () => {
       unprotect()
+      this.#holds.delete(request)
+      release()
+    })
+    this.#holds.set(request, () => {
+      holds += 1
+      return release
     })
   }
 }

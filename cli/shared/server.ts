@@ -97,9 +97,8 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.addHook('onRequest', (request, reply) => admission.admit(request, reply))
   server.addHook('preHandler', request => admission.admitWork(request))
   server.addHook('onRoute', route => {
-    const { config, handler } = route
-    if (config?.isScan)
-      route.handler = (request, reply) => admission.scan(request, () => handler.call(server, request, reply))
+    const { handler } = route
+    route.handler = (request, reply) => admission.handle(request, () => handler.call(server, request, reply))
   })
   server.addHook('onSend', async (request, reply, payload) => {
     if (request.signed === undefined) return payload
@@ -107,8 +106,9 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
     reply.headers(signReply(identity, request.signed, request.caller, reply.statusCode, body))
     return payload
   })
-  server.setErrorHandler((error, _request, reply) => {
+  server.setErrorHandler((error, request, reply) => {
     const { status, failure } = requestError(error)
+    if (status < 500) admission.refused(request, failure)
     return reply.status(status).send({ error: failure.toJSON() })
   })
   // the hooks refuse unknown routes
