@@ -65,6 +65,9 @@ export class Accusations {
   readonly #findings: Findings
   readonly #client: LedgerClient
   readonly #checks: CertificateChecks
+  /** Payments that each auditor did not have. They wait until a listing has had time to ask it for all others. */
+  readonly #denied = new Map<string, Set<Digest>>()
+  #listing: Promise<unknown[]> | undefined
 
   constructor(context: Context, findings: Findings, client: LedgerClient, checks: CertificateChecks) {
     this.#context = context
@@ -73,12 +76,20 @@ export class Accusations {
     this.#checks = checks
   }
 
-  /** Returns all evidence without duplicates. */
-  async all(): Promise<unknown[]> {
+  /** Returns all evidence without duplicates. Whoever asks during a listing gets that one. */
+  all(): Promise<unknown[]> {
+    this.#listing ??= this.#list().finally(() => {
+      this.#listing = undefined
+    })
+    return this.#listing
+  }
+
+  async #list(): Promise<unknown[]> {
     const pieces = new Set<string>()
     const waited: Waited = new Map()
     for await (const { id, finding } of this.#findings.kept())
       for (const json of await this.#of(id, finding, waited)) pieces.add(json)
+    for (const name of this.#denied.keys()) if ((waited.get(name) ?? 0) < askMs) this.#denied.delete(name)
     return [...pieces].map(json => JSON.parse(json) as unknown)
   }
 
@@ -219,7 +230,7 @@ export class Accusations {
     const { home } = this.#context
     if (name === undefined || name === home.name) return undefined
     const before = waited.get(name) ?? 0
-    if (before >= askMs) return undefined
+    if (before >= askMs || this.#denied.get(name)?.has(payload)) return undefined
     const begun = performance.now()
     const path = `/payloads/${payload}`
     try {
@@ -229,7 +240,8 @@ export class Accusations {
       return paymentDigest(home.network, shown.payment) === payload ? shown : undefined
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
-      if (error.code !== 'not_found') waited.set(name, askMs)
+      if (error.code === 'not_found') this.#denied.set(name, (this.#denied.get(name) ?? new Set<Digest>()).add(payload))
+      else waited.set(name, askMs)
       this.#context.log({ kind: 'not_shown', by: name, path, code: error.code })
       return undefined
     } finally {
