@@ -39,9 +39,10 @@ beforeEach(async () => {
   server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
   server.get('/history', { config: { ...ofUsers, isScan: true } }, () => new Promise(end => scans.push(end)))
   server.post('/slow', { config: ofUsers, bodyLimit: bodyLimits.batch }, () => new Promise(end => scans.push(end)))
-  server.post('/once', { config: ofUsers }, () => {
-    if (scans.push(() => {}) === 1) throw new MupibError('insufficient_funds', 'not yet')
-    return {}
+  server.post('/once', { config: ofUsers }, async () => {
+    if (scans.length > 0) return {}
+    await new Promise(end => scans.push(end))
+    throw new MupibError('insufficient_funds', 'not yet')
   })
   bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'kiosk-bank', role: 'bank' }
 })
@@ -79,7 +80,13 @@ describe('a service', () => {
     const request = { method: 'POST', path: '/once', body: new Uint8Array(0) }
     const { headers } = signRequest(bob, bank, request)
     const rest = { url: new URL('/once', bank.base), limitMs: 10_000, signal: undefined, replyBytesMax: 1_000 }
-    for (let copy = 0; copy < 2; copy++) expect((await exchange({ ...request, headers, ...rest })).status).toBe(409)
+    const send = async (): Promise<number> => (await exchange({ ...request, headers, ...rest })).status
+    let arrived = 0
+    server.server.on('request', () => arrived++)
+    const together = Promise.all([send(), send()])
+    await until(() => arrived === 2 && scans.length === 1)
+    scans[0]!({})
+    expect([...(await together), await send()]).toEqual([409, 409, 409])
     expect(await ask(bob, 'POST', '/once')).toEqual({})
   })
 

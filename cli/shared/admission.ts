@@ -9,7 +9,7 @@ import type { Role } from '../../proto/records.ts'
 import { parseBounded } from './bounded-json.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { Refusals } from './refusals.ts'
-import { Budget, Shares } from './shares.ts'
+import { Budget, SharedClock, Shares } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
 import { TurnOfEach } from './turn.ts'
 
@@ -74,6 +74,8 @@ export class Admission {
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
   readonly #openRequests = new Shares(capacity.openRequests)
   readonly #bodyBytes = new Shares(capacity.bodyBytes)
+  readonly #scanClock = new SharedClock()
+  readonly #copies = new TurnOfEach<string>()
   readonly #refusals = new Refusals()
   /** Each function holds what its request has reserved until the function that it returns is called. */
   readonly #holds = new WeakMap<FastifyRequest, () => () => void>()
@@ -100,8 +102,6 @@ export class Admission {
       const caller = this.#callerOf(request, bytes)
       request.caller = caller
       if (!caller) return await this.#turn(`address ${request.ip}`, workOf(0), request)
-      const earlier = this.#refusals.of(caller.facts.fingerprint, request.signed!.digest)
-      if (earlier) throw new MupibError(earlier, 'this very request was refused before', { retryAfterMs })
       if (this.#isSelf(caller)) return
       this.#hold(caller.facts.fingerprint, bytes, reply)
       await this.#turn(caller.facts.fingerprint, workOf(bytes), request)
@@ -124,7 +124,14 @@ export class Admission {
   async handle<T>(request: FastifyRequest, handler: () => T): Promise<T> {
     const release = this.#holds.get(request)?.()
     try {
-      return await (request.routeOptions.config.isScan ? this.#scan(request, handler) : handler())
+      const run = () => (request.routeOptions.config.isScan ? this.#scan(request, handler) : handler())
+      if (request.method !== 'POST' || !request.signed) return await run()
+      // One copy after the other: the second may have been admitted before the first was refused.
+      return await this.#copies.run(request.signed.digest, async () => {
+        const earlier = this.#refusals.of(request.caller!.facts.fingerprint, request.signed!.digest)
+        if (earlier) throw new MupibError(earlier, 'this very request was refused before', { retryAfterMs })
+        return run()
+      })
     } finally {
       release?.()
     }
@@ -138,11 +145,11 @@ export class Admission {
     return this.#scans.run(name, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
       await this.#turn(name, 0, request)
-      const begun = performance.now()
+      const begun = this.#scanClock.change(1)
       try {
         return await run()
       } finally {
-        this.#work.charge(name, ((performance.now() - begun) * capacity.work) / 1_000)
+        this.#work.charge(name, ((this.#scanClock.change(-1) - begun) * capacity.work) / 1_000)
       }
     })
   }

@@ -96,9 +96,22 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.setReplySerializer(payload => toJson(payload))
   server.addHook('onRequest', (request, reply) => admission.admit(request, reply))
   server.addHook('preHandler', request => admission.admitWork(request))
+  const noteRefusal = (error: unknown, request: FastifyRequest): void => {
+    const { status, failure } = requestError(error)
+    if (status < 500) admission.refused(request, failure)
+  }
   server.addHook('onRoute', route => {
     const { handler } = route
-    route.handler = (request, reply) => admission.handle(request, () => handler.call(server, request, reply))
+    route.handler = (request, reply) =>
+      admission.handle(request, async () => {
+        try {
+          return await handler.call(server, request, reply)
+        } catch (error) {
+          // before a copy of the request gets its turn
+          noteRefusal(error, request)
+          throw error
+        }
+      })
   })
   server.addHook('onSend', async (request, reply, payload) => {
     if (request.signed === undefined) return payload
@@ -107,8 +120,8 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
     return payload
   })
   server.setErrorHandler((error, request, reply) => {
+    noteRefusal(error, request)
     const { status, failure } = requestError(error)
-    if (status < 500) admission.refused(request, failure)
     return reply.status(status).send({ error: failure.toJSON() })
   })
   // the hooks refuse unknown routes

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Budget, Shares } from './shares.ts'
+import { Budget, SharedClock, Shares } from './shares.ts'
 
 describe('shares', () => {
   it('leave room for the next caller, however many are greedy', () => {
@@ -67,4 +67,10 @@ it('a caller that exceeds its share by far waits for it alone', () => {
     expect(budget.spend('bob', 10, now)).toBe(0)
     expect(budget.spend('mallory', 10, now)).toBeGreaterThan(1_000)
   }
+})
+
+it('tasks that overlap share the time', () => {
+  const clock = new SharedClock()
+  const [first, second] = [clock.change(1, 100), clock.change(1, 110)]
+  expect([clock.change(-1, 130) - first, clock.change(-1, 135) - second]).toEqual([20, 15])
 })

@@ -86,3 +86,18 @@ export class Budget {
     }
   }
 }
+
+/** A clock that runs n times as slowly while n tasks overlap, so that none pays for the time of the others. */
+export class SharedClock {
+  #tasks = 0
+  #ms = 0
+  #changedAt = 0
+
+  /** Adds or removes a task. Returns the clock's time in milliseconds. */
+  change(tasks: 1 | -1, now = performance.now()): number {
+    if (this.#tasks > 0) this.#ms += (now - this.#changedAt) / this.#tasks
+    this.#tasks += tasks
+    this.#changedAt = now
+    return this.#ms
+  }
+}
