@@ -60,7 +60,7 @@ export interface Listening {
 
 const defaultPayments = 1_000
 /** Refusals after which nobody can ever open the channel, because neither bank nor vendor has signed it. */
-const neverOpened: readonly ErrorCode[] = [
+export const neverOpened: readonly ErrorCode[] = [
   'insufficient_funds',
   'blocked',
   'no_account',

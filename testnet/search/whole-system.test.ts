@@ -9,6 +9,7 @@ test.for([
   [135, 'a till with a wrong clock refuses honest payments'],
   [172, 'a bank with channels is revoked, and cannot start again'],
   [347, 'validators hold a record with different signatures'],
+  [427, 'a channel is drafted with the former certificate of its bank'],
   [655, 'a consumed token is spent again after its expiry'],
   [2028, 'all lose power while the auditor is starting'],
   [10608, 'a validator is told to stop while its disk fails'],

@@ -4,7 +4,7 @@ import { type ChannelClient, draftChannel } from '../../../cli/channel/client.ts
 import { noItem, stepClient } from '../../../cli/channel/client-rules.ts'
 import { ChannelConnection } from '../../../cli/channel/connection.ts'
 import { channelLimits } from '../../../cli/channel/limits.ts'
-import type { WalletChannels } from '../../../cli/channel/wallet-channels.ts'
+import { neverOpened, type WalletChannels } from '../../../cli/channel/wallet-channels.ts'
 import { identityOf } from '../../../cli/shared/actor-home.ts'
 import { toMupibError } from '../../../cli/shared/errors.ts'
 import { signedCall } from '../../../cli/shared/http.ts'
@@ -37,8 +37,6 @@ export type ChannelSeen =
 
 const retryMs = 300
 const openWithinMs = 10_000
-/** Answers after which an opening is not asked for again. */
-const neverOpened: readonly string[] = ['blocked', 'insufficient_funds', 'no_account', 'channel_terms', 'too_late']
 /** Answers after which a claim is not carried again. */
 const neverTaken: readonly string[] = [
   'bad_proof',
@@ -131,7 +129,7 @@ export class ChannelShopper {
 
   async #opened(channel: Digest): Promise<boolean> {
     const opened = await this.#insist(
-      [...neverOpened, 'already_settled'],
+      [...neverOpened, 'too_late', 'already_settled'],
       code => {
         // only the till finds fault with terms that were made for it
         if (code !== 'already_settled')
