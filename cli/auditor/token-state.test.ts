@@ -46,10 +46,9 @@ it('an auditor tells a user what it knows of the own tokens, and nobody what it 
   expect(await ask(await identify(world.net, 'user', 'bob'))).toEqual(['unknown', 'unknown', 'unknown', 'unknown'])
   // each publication is looked up, and the caller pays for that
   const many = Array.from({ length: 2_048 }, (_, publication) => `bank-${publication + 1}-0`)
-  const spent = vi.spyOn(Budget.prototype, 'charge')
+  const spent = vi.spyOn(Budget.prototype, 'spend')
   await ask(alice, many)
-  // the last charge is for the time that it took
-  expect(spent.mock.lastCall?.[1]).toBeGreaterThan(0)
+  expect(spent.mock.calls.map(([, units]) => units)).toContain(4_096)
   spent.mockRestore()
   await expect(ask(alice, ['nobank-1-1'])).rejects.toMatchObject({ code: 'not_found' })
   await expect(ask(await identify(world.net, 'vendor', 'kiosk'))).rejects.toMatchObject({ code: 'wrong_role' })

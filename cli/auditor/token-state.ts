@@ -63,11 +63,17 @@ async function tokenStates(
   return states
 }
 
+/** Each serial may be of another publication, whose blocks are looked up. */
+function work(body: unknown): number {
+  const { serials } = (body ?? {}) as { serials?: unknown }
+  return Array.isArray(serials) ? 2 * Math.min(serials.length, limits.blockTokens) : 0
+}
+
 /** Adds `POST /tokens/state`: {serials} → {states: {serial: unknown|queued|consumed}}, for the caller's own tokens. */
 export function addTokenStateRoute(server: FastifyInstance, auditor: Auditor): void {
   server.post(
     '/tokens/state',
-    { config: { access: ['user'], isScan: true }, bodyLimit: bodyLimits.payment },
+    { config: { access: ['user'], work, isScan: true }, bodyLimit: bodyLimits.payment },
     async request => {
       const fields = new FieldReader(request.body, 'request', 'bad_input')
       const serials = fields.array('serials', limits.blockTokens)
