@@ -122,11 +122,13 @@ describe('a bank that has renewed its certificate', () => {
   it('issues tokens that tills take and restored wallets can check', async () => {
     const auditor = await world.auditor(100)
     await openAccount(world.bank, world.net, 'vendor', 'kiosk')
-    await world.till('kiosk')
+    const { till } = await world.till('kiosk')
     const wallet = await world.wallet('alice', 10)
     await wallet.withdraw(2)
     await world.renewBank()
     await wallet.withdraw(3)
+    // until the till has heard of the new certificate, it refuses such tokens
+    await vi.waitFor(() => expect(till.home.members.bankOf(world.bank.home.fingerprint)).toBeDefined(), 5_000)
     for (const price of [2n, 1n]) expect((await wallet.pay({ ...newspaper, price })).entry.state).toBe('delivered')
     const file = path.join(world.net.dir, 'alice.json')
     await backUp(wallet, file, undefined)
