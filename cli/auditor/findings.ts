@@ -1,8 +1,7 @@
 // What an auditor noticed that may prove misconduct, stored as received, with statements and payments. accusations.ts
 // decides whether it proves anything.
 
-import type { WriteOp } from '../../node/storage/database.ts'
-import { readInPages } from '../../node/storage/database.ts'
+import { readInPages, type WriteOp } from '../../node/storage/database.ts'
 import { toBase64, toHex } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import { type SignedStatement, statementToJson } from '../../proto/statements.ts'

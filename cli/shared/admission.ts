@@ -77,8 +77,7 @@ export class Admission {
   readonly #scanClock = new SharedClock()
   readonly #copies = new TurnOfEach<string>()
   readonly #refusals = new Refusals()
-  /** Each function holds what its request has reserved until the function that it returns is called. */
-  readonly #holds = new WeakMap<FastifyRequest, () => () => void>()
+  readonly #handlers = new WeakMap<FastifyRequest, Promise<unknown>>()
   readonly #scans = new TurnOfEach<string>()
 
   /** `protect` keeps a connection open when others are closed for new ones. */
@@ -121,24 +120,26 @@ export class Admission {
   }
 
   /** Runs a request's handler. Its caller's share stays taken until that ends, even if the caller hangs up. */
-  async handle<T>(request: FastifyRequest, handler: () => T): Promise<T> {
-    const release = this.#holds.get(request)?.()
-    try {
-      const run = () => (request.routeOptions.config.isScan ? this.#scan(request, handler) : handler())
-      if (request.method !== 'POST' || !request.signed) return await run()
-      // One copy after the other: the second may have been admitted before the first was refused.
-      return await this.#copies.run(request.signed.digest, async () => {
-        const earlier = this.#refusals.of(request.caller!.facts.fingerprint, request.signed!.digest)
-        if (earlier) throw new MupibError(earlier, 'this very request was refused before', { retryAfterMs })
-        return run()
-      })
-    } finally {
-      release?.()
-    }
+  handle<T>(request: FastifyRequest, handler: () => Promise<T>): Promise<T> {
+    const handled = this.#unlessRefused(request, () =>
+      request.routeOptions.config.isScan ? this.#scan(request, handler) : handler(),
+    )
+    this.#handlers.set(request, handled)
+    return handled
+  }
+
+  /** Runs copies of a request one after the other: the second may have been admitted before the first was refused. */
+  #unlessRefused<T>({ method, caller, signed }: FastifyRequest, run: () => Promise<T>): Promise<T> {
+    if (method !== 'POST' || !caller || !signed) return run()
+    return this.#copies.run(signed.digest, async () => {
+      const earlier = this.#refusals.of(caller.facts.fingerprint, signed.digest)
+      if (earlier) throw new MupibError(earlier, 'this very request was refused before', { retryAfterMs })
+      return run()
+    })
   }
 
   /** Runs a scan after the caller's earlier ones. One that nobody waits for any more is left out. */
-  #scan<T>(request: FastifyRequest, run: () => T): T | Promise<T> {
+  #scan<T>(request: FastifyRequest, run: () => Promise<T>): Promise<T> {
     const { caller } = request
     if (caller && this.#isSelf(caller)) return run()
     const name = caller?.facts.fingerprint ?? `address ${request.ip}`
@@ -204,20 +205,13 @@ export class Admission {
       throw tooMuch('bytes')
     }
     const unprotect = this.#protect(raw.req.socket)
-    let holds = 1
     const release = (): void => {
-      if (--holds > 0) return
       endRequest()
       freeBody()
     }
     raw.once('close', () => {
       unprotect()
-      this.#holds.delete(request)
-      release()
-    })
-    this.#holds.set(request, () => {
-      holds += 1
-      return release
+      void Promise.resolve(this.#handlers.get(request)).then(release, release)
     })
   }
 }

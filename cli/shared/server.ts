@@ -96,9 +96,10 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.setReplySerializer(payload => toJson(payload))
   server.addHook('onRequest', (request, reply) => admission.admit(request, reply))
   server.addHook('preHandler', request => admission.admitWork(request))
-  const noteRefusal = (error: unknown, request: FastifyRequest): void => {
+  const noteFailure = (error: unknown, request: FastifyRequest): ReturnType<typeof requestError> => {
     const { status, failure } = requestError(error)
     if (status < 500) admission.refused(request, failure)
+    return { status, failure }
   }
   server.addHook('onRoute', route => {
     const { handler } = route
@@ -108,7 +109,7 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
           return await handler.call(server, request, reply)
         } catch (error) {
           // before a copy of the request gets its turn
-          noteRefusal(error, request)
+          noteFailure(error, request)
           throw error
         }
       })
@@ -120,8 +121,7 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
     return payload
   })
   server.setErrorHandler((error, request, reply) => {
-    noteRefusal(error, request)
-    const { status, failure } = requestError(error)
+    const { status, failure } = noteFailure(error, request)
     return reply.status(status).send({ error: failure.toJSON() })
   })
   // the hooks refuse unknown routes
