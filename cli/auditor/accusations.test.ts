@@ -176,6 +176,26 @@ describe('an auditor', () => {
     ])
   })
 
+  it('sets a payment against only a few of the earlier ones whose tokens it spends again', async () => {
+    const user = await newUser(6)
+    for (const token of user.tokens) await present(user, user.pay([token]))
+    await auditor.queues.flush()
+    expect(
+      await newlyFound(() => present(user, user.pay(user.tokens)).then(() => auditor.queues.flush())),
+    ).toHaveLength(4)
+  })
+
+  it('lists a megabyte or so about one party, and still all about the others', async () => {
+    const user = await newUser(1_000)
+    const thief = await identify(world.net, 'vendor', 'thief')
+    const found = await newlyFound(async () => {
+      for (let left = 0; left < 12; left++) await present(user, user.pay(user.tokens.slice(left)), auditor, thief)
+      await present(user, user.pay(user.tokens.slice(0, 1)), auditor, cinema)
+    })
+    expect(found).toContain('stolen_payload cinema')
+    expect(found.filter(piece => piece === 'stolen_payload thief').length).toBeLessThan(8)
+  })
+
   it('holds unpublished tokens to the bank that signed them; the user whose payment is rejected spends its others elsewhere', async () => {
     const user = await newUser(6)
     const group = { ...user.tokens[0]!.group, publication: 9_999 }

@@ -48,6 +48,14 @@ const together = (parts: readonly Made[]): Made => ({
 /** Milliseconds that another auditor has for all its answers in one listing. The next listing asks for the rest. */
 const askMs = 5_000
 
+/**
+ * Every piece holds whole payments, so a few large ones could yield gigabytes, although one piece convicts. A listing
+ * leaves out the findings about a party once it has this many characters of evidence from them.
+ */
+const partyLengthMax = 2 ** 20
+/** Earlier payments that one double spending is set against. */
+const firstUsesMax = 4
+
 /** Milliseconds that a listing has waited for each auditor. */
 type Waited = Map<string, number>
 
@@ -76,7 +84,7 @@ export class Accusations {
     this.#checks = checks
   }
 
-  /** Returns all evidence without duplicates. Whoever asks during a listing gets that one. */
+  /** Returns the evidence without duplicates. Whoever asks during a listing gets that one. */
   all(): Promise<unknown[]> {
     this.#listing ??= this.#list().finally(() => {
       this.#listing = undefined
@@ -87,8 +95,15 @@ export class Accusations {
   async #list(): Promise<unknown[]> {
     const pieces = new Set<string>()
     const waited: Waited = new Map()
-    for await (const { id, finding } of this.#findings.kept())
-      for (const json of await this.#of(id, finding, waited)) pieces.add(json)
+    const lengths = new Map<unknown, number>()
+    for await (const { id, finding } of this.#findings.kept()) {
+      const party = finding.vendor ?? finding.user
+      if ((lengths.get(party) ?? 0) > partyLengthMax) continue
+      for (const json of await this.#of(id, finding, waited)) {
+        pieces.add(json)
+        lengths.set(party, (lengths.get(party) ?? 0) + json.length)
+      }
+    }
     for (const name of this.#denied.keys()) if ((waited.get(name) ?? 0) < askMs) this.#denied.delete(name)
     return [...pieces].map(json => JSON.parse(json) as unknown)
   }
@@ -181,7 +196,7 @@ export class Accusations {
     return certificate ? { ...none, evidence: this.#prove(claim, [certificate, ...more]) } : owed
   }
 
-  /** Makes one piece of evidence for each other payment that had consumed tokens of this one. */
+  /** Makes one piece of evidence for each of the first few payments that had consumed tokens of this one. */
   async #doubleSpendings(about: {
     readonly payload: Digest
     readonly user: string
@@ -195,7 +210,7 @@ export class Accusations {
     let isComplete = true
     const spentIn = ({ charged, firstUse }: TokenVerdict): Digest | undefined =>
       charged && firstUse && firstUse.payload !== payload ? firstUse.payload : undefined
-    for (const token of firstOfEach(tokens, spentIn)) {
+    for (const token of firstOfEach(tokens, spentIn).slice(0, firstUsesMax)) {
       const { payload: firstPayload, record } = tokens[token]!.firstUse!
       const first =
         this.#context.store.payments.presented(firstPayload) ??
