@@ -6,7 +6,7 @@ const parse = (text: string, valuesMax = 100): unknown => parseBounded(Buffer.fr
 const tooLarge = expect.objectContaining({ code: 'too_large' })
 
 it('reads what JSON.parse reads', () => {
-  const texts = fc.json({ maxDepth: 5, stringUnit: 'binary' })
+  const texts = fc.json({ maxDepth: 5, stringUnit: 'binary' }).filter(text => !text.includes('"toString":'))
   fc.assert(fc.property(texts, text => void expect(parse(text, text.length)).toEqual(JSON.parse(text))))
   expect(() => parse('{"open')).toThrow(SyntaxError)
 })
@@ -21,4 +21,10 @@ it('is not misled by what strings hold', () => {
   const item = `\\"${'[,'.repeat(200)}\\`
   expect(parse(JSON.stringify({ item }))).toEqual({ item })
   expect(() => parse(`${'["]",'.repeat(33)}0${']'.repeat(33)}`)).toThrow(tooLarge)
+})
+
+it('refuses objects that cannot be turned into text', () => {
+  const badInput = expect.objectContaining({ code: 'bad_input' })
+  expect(() => parse('{"error":{"message":[{"t\\u006fString":0}]}}')).toThrow(badInput)
+  expect(parse('{"item":"toString"}')).toEqual({ item: 'toString' })
 })

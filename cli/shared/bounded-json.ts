@@ -14,9 +14,15 @@ function endOfString(bytes: Uint8Array, opening: number): number {
   return at
 }
 
+/** A field `toString` makes `String` and templates throw, which would pass for a bug of the reader. */
+function hidesMethod(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  return Object.hasOwn(value, 'toString') || Object.values(value).some(hidesMethod)
+}
+
 /**
- * Parses UTF-8 with at most this many elements and fields in all. Throws `too_large` for more, or for deep nesting, and
- * SyntaxError.
+ * Parses UTF-8 with at most this many elements and fields in all. Throws `too_large` for more, or for deep nesting,
+ * `bad_input` for a field named `toString`, and SyntaxError.
  */
 export function parseBounded(bytes: Uint8Array, valuesMax: number): unknown {
   let values = 0
@@ -30,5 +36,7 @@ export function parseBounded(bytes: Uint8Array, valuesMax: number): unknown {
     if ((opens || byte === comma) && ++values > valuesMax)
       throw new MupibError('too_large', `JSON with more than ${valuesMax} values`)
   }
-  return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
+  const parsed: unknown = JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
+  if (hidesMethod(parsed)) throw new MupibError('bad_input', 'JSON with a field named "toString"')
+  return parsed
 }
