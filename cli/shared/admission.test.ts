@@ -44,6 +44,7 @@ beforeEach(async () => {
     await new Promise(end => scans.push(end))
     throw new MupibError('insufficient_funds', 'not yet')
   })
+  server.post('/never', { config: ofUsers }, () => Promise.reject(new MupibError('conflict', 'never')))
   bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'kiosk-bank', role: 'bank' }
 })
 
@@ -75,18 +76,34 @@ function announce(by: Identity | undefined, bytes: number, to: PartyName = bank)
   })
 }
 
+/** Signs a request without a body. Returns a function that sends it, as often as one likes, and returns the status. */
+function recorded(by: Identity, method: 'GET' | 'POST', path: string): () => Promise<number> {
+  const request = { method, path, body: new Uint8Array(0) }
+  const { headers } = signRequest(by, bank, request)
+  const rest = { url: new URL(path, bank.base), limitMs: 10_000, signal: undefined, replyBytesMax: 1_000 }
+  return async () => (await exchange({ ...request, headers, ...rest })).status
+}
+
 describe('a service', () => {
   it('refuses a copy of a request that it has refused, but not a new one', async () => {
-    const request = { method: 'POST', path: '/once', body: new Uint8Array(0) }
-    const { headers } = signRequest(bob, bank, request)
-    const rest = { url: new URL('/once', bank.base), limitMs: 10_000, signal: undefined, replyBytesMax: 1_000 }
-    const send = async (): Promise<number> => (await exchange({ ...request, headers, ...rest })).status
+    const send = recorded(bob, 'POST', '/once')
     let arrived = 0
     server.server.on('request', () => arrived++)
     const together = Promise.all([send(), send()])
     await until(() => arrived === 2 && scans.length === 1)
     scans[0]!({})
-    expect([...(await together), await send()]).toEqual([409, 409, 409])
+    expect([...(await together), await send()]).toEqual([409, 429, 429])
+    expect(await ask(bob, 'POST', '/once')).toEqual({})
+  })
+
+  it('still refuses a copy after so many other refusals that it has forgotten this one', async () => {
+    const send = recorded(bob, 'POST', '/once')
+    const first = send()
+    await until(() => scans.length === 1)
+    scans[0]!({})
+    expect(await first).toBe(409)
+    for (let count = 0; count < 256; count++) expect(await recorded(bob, 'POST', '/never')()).toBe(409)
+    expect(await send()).toBe(429)
     expect(await ask(bob, 'POST', '/once')).toEqual({})
   })
 

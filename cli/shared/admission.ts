@@ -132,9 +132,9 @@ export class Admission {
   #unlessRefused<T>({ method, caller, signed }: FastifyRequest, run: () => Promise<T>): Promise<T> {
     if (method !== 'POST' || !caller || !signed) return run()
     return this.#copies.run(signed.digest, async () => {
-      const earlier = this.#refusals.of(caller.facts.fingerprint, signed.digest)
-      if (earlier) throw new MupibError(earlier, 'this very request was refused before', { retryAfterMs })
-      return run()
+      if (!this.#refusals.mayHold(signed)) return run()
+      // an honest caller has missed the first reply; it signs again, and gets a full answer
+      throw new MupibError('rate_limited', 'this very request may have been refused before', { retryAfterMs })
     })
   }
 
@@ -156,8 +156,8 @@ export class Admission {
   }
 
   /** Notes that a request was refused, so that a copy of it is refused too. */
-  refused({ method, caller, signed }: FastifyRequest, { code }: MupibError): void {
-    if (method === 'POST' && caller && signed) this.#refusals.add(caller.facts.fingerprint, signed.digest, code)
+  refused({ method, caller, signed }: FastifyRequest): void {
+    if (method === 'POST' && caller && signed) this.#refusals.add(signed)
   }
 
   /** Returns the caller, if allowed; undefined for an unsigned request that is open to anybody. */

@@ -98,7 +98,7 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.addHook('preHandler', request => admission.admitWork(request))
   const noteFailure = (error: unknown, request: FastifyRequest): ReturnType<typeof requestError> => {
     const { status, failure } = requestError(error)
-    if (status < 500) admission.refused(request, failure)
+    if (status < 500) admission.refused(request)
     return { status, failure }
   }
   server.addHook('onRoute', route => {
