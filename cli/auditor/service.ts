@@ -112,21 +112,22 @@ function addChannelRoutes(server: FastifyInstance, { channels, home }: Auditor):
 }
 
 function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperations): void {
+  const scan = { config: { isScan: true } }
   server.post('/submissions', { bodyLimit: bodyLimits.batch }, request => operations.submit(request.body))
   server.get<ByDigest>('/submissions/:digest', request => operations.settled(checkDigest(request.params.digest)))
   server.get<{ Querystring: { since?: string } }>('/purchases', request =>
     operations.purchases(Number(request.query.since ?? 0)),
   )
   server.get<ByDigest>('/purchases/:digest', request => operations.purchase(request.params.digest))
-  server.get('/trust', () => operations.trust())
+  server.get('/trust', scan, () => operations.trust())
   server.get<ByUser>('/trust/:user/history', request => operations.trustOf(request.params.user))
   server.get<ByUser>('/trust/:user/file', request => operations.trustFile(request.params.user))
-  server.get<OfUser>('/blocks', request => operations.blocks(request.query.user))
-  server.get<OfUser>('/queue', request => operations.queue(request.query.user))
-  server.get('/risk', () => operations.risk())
+  server.get<OfUser>('/blocks', scan, request => operations.blocks(request.query.user))
+  server.get<OfUser>('/queue', scan, request => operations.queue(request.query.user))
+  server.get('/risk', scan, () => operations.risk())
   server.get<ByUser>('/risk/:user', request => operations.riskOf(request.params.user))
-  server.get('/books', () => operations.books())
-  server.get('/audit', () => operations.audit())
+  server.get('/books', scan, () => operations.books())
+  server.get('/audit', scan, () => operations.audit())
   server.get<{ Params: { serial: string }; Querystring: { payload?: string } }>('/proofs/:serial', request =>
     operations.proof(request.params.serial, request.query.payload),
   )

@@ -39,6 +39,8 @@ const workOf = {
   transfer: (body: unknown): number => (body as { transfers: readonly unknown[] }).transfers.length,
 } as const
 
+const scan = { config: { isScan: true } }
+
 type Format = { format?: 'json' | 'csv' }
 
 /** Creates the routes of a bank. `operations` are its operator's, on the same bank. */
@@ -165,22 +167,22 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations):
   server.post<{ Body: { certificate: string } }>('/accounts', { schema: openAccount }, request =>
     operations.open(request.body.certificate),
   )
-  server.get('/accounts', { schema: accounts }, () => operations.accounts())
+  server.get('/accounts', { ...scan, schema: accounts }, () => operations.accounts())
   server.post<{ Body: { account: string; amount: string; reference: string } }>(
     '/deposits',
     { schema: deposit },
     ({ body }) => operations.deposit(body.account, body.amount, body.reference),
   )
-  server.get('/books', { schema: books }, () => operations.books())
+  server.get('/books', { ...scan, schema: books }, () => operations.books())
 }
 
 function addTokenRoutes(server: FastifyInstance, operations: BankOperations): void {
   const { status, publications, tokens, proof, issue, publish } = bankSchemas
   server.get('/status', { config: { access: 'anyone' }, schema: status }, () => operations.status())
-  server.get('/publications', { schema: publications }, () => operations.publications())
+  server.get('/publications', { ...scan, schema: publications }, () => operations.publications())
   server.get<{ Params: { number: string }; Querystring: { holder?: string } }>(
     '/publications/:number/tokens',
-    { schema: tokens },
+    { ...scan, schema: tokens },
     ({ params, query }) => operations.tokens(Number(params.number), query.holder),
   )
   server.get<{ Params: { number: string } }>('/publications/:number/proof', { schema: proof }, ({ params }) =>

@@ -20,16 +20,17 @@ let server: ReturnType<typeof createServer>
 let bank: Peer
 let mallory: Identity
 let bob: Identity
+let operator: Identity
 /** Ends of the slow requests that have begun. */
 let scans: ((result: object) => void)[]
 
 beforeEach(async () => {
   scans = []
   net = await createTestNetwork()
-  const identity = await identify(net, 'bank', 'kiosk-bank')
+  operator = await identify(net, 'bank', 'kiosk-bank')
   mallory = await identify(net, 'user', 'mallory')
   bob = await identify(net, 'user', 'bob')
-  server = createServer({ identity, checks: new CertificateChecks(identity.roots) })
+  server = createServer({ identity: operator, checks: new CertificateChecks(operator.roots) })
   const ofUsers = { access: ['user'] } as const
   server.get('/status', { config: { access: 'anyone' } }, () => ({ state: 'running' }))
   server.post('/orders', { config: ofUsers, bodyLimit: bodyLimits.batch }, request => request.body)
@@ -38,6 +39,7 @@ beforeEach(async () => {
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
   server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
   server.get('/history', { config: { ...ofUsers, isScan: true } }, () => new Promise(end => scans.push(end)))
+  server.get('/books', { config: { isScan: true } }, () => new Promise(end => scans.push(end)))
   server.post('/slow', { config: ofUsers, bodyLimit: bodyLimits.batch }, () => new Promise(end => scans.push(end)))
   server.post('/once', { config: ofUsers }, async () => {
     if (scans.length > 0) return {}
@@ -128,6 +130,20 @@ describe('a service', () => {
     for (const end of scans) end({})
     await answered
     expect(scans).toHaveLength(2)
+  })
+
+  it("gives its operator a share like anybody's, because others can repeat its requests", async () => {
+    const send = recorded(operator, 'GET', '/books')
+    let arrived = 0
+    server.server.on('request', () => arrived++)
+    const copies = Promise.all([send(), send()])
+    await until(() => arrived === 2 && scans.length >= 1)
+    await ask(bob, 'POST', '/notes', {}, 30_000)
+    expect(scans).toHaveLength(1)
+    scans[0]!({})
+    await until(() => scans.length === 2)
+    scans[1]!({})
+    await copies
   })
 
   it('refuses by the headers, and waits for no body', async () => {

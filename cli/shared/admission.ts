@@ -101,7 +101,6 @@ export class Admission {
       const caller = this.#callerOf(request, bytes)
       request.caller = caller
       if (!caller) return await this.#turn(`address ${request.ip}`, workOf(0), request)
-      if (this.#isSelf(caller)) return
       this.#hold(caller.facts.fingerprint, bytes, reply)
       await this.#turn(caller.facts.fingerprint, workOf(bytes), request)
     } catch (error) {
@@ -116,7 +115,7 @@ export class Admission {
   async admitWork(request: FastifyRequest): Promise<void> {
     const { routeOptions, caller, body } = request
     const { work } = routeOptions.config
-    if (work && caller && !this.#isSelf(caller)) await this.#turn(caller.facts.fingerprint, work(body, caller), request)
+    if (work && caller) await this.#turn(caller.facts.fingerprint, work(body, caller), request)
   }
 
   /** Runs a request's handler. Its caller's share stays taken until that ends, even if the caller hangs up. */
@@ -140,9 +139,7 @@ export class Admission {
 
   /** Runs a scan after the caller's earlier ones. One that nobody waits for any more is left out. */
   #scan<T>(request: FastifyRequest, run: () => Promise<T>): Promise<T> {
-    const { caller } = request
-    if (caller && this.#isSelf(caller)) return run()
-    const name = caller?.facts.fingerprint ?? `address ${request.ip}`
+    const name = request.caller?.facts.fingerprint ?? `address ${request.ip}`
     return this.#scans.run(name, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
       await this.#turn(name, 0, request)
