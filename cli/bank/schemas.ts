@@ -132,8 +132,8 @@ export const bankSchemas = {
     { body: object({ order, count: orderCount }) },
   ),
   withdrawals: route(
-    'own orders whose tokens have not expired; the same order again gives the same tokens',
-    object({ orders: list(object({ order, count: orderCount, publication: number })) }),
+    'own orders whose tokens have not expired; the same order again gives the same tokens; a recovered one got its name from the bank, after the loss of its store',
+    object({ orders: list(object({ order, count: orderCount, publication: number, recovered: { type: 'boolean' } })) }),
   ),
   return: route(
     'unspent tokens back; what the ledger takes back is refunded',

@@ -109,7 +109,14 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     { config: { access: ['user'], isScan: true }, schema: bankSchemas.withdrawals },
     async request => {
       const orders = await bank.ordersOf(callerOf(request).facts.publicKey)
-      return { orders: orders.map(({ order, count, publication }) => ({ order, count, publication })) }
+      return {
+        orders: orders.map(({ order, count, publication, entry }) => ({
+          order,
+          count,
+          publication,
+          recovered: entry === 0,
+        })),
+      }
     },
   )
   server.post<{ Body: { serials: readonly string[] } }>(

@@ -27,7 +27,7 @@ export interface Issued {
 export interface PaidOrder extends TokenOrder {
   /** In minor units. */
   readonly amount: bigint
-  /** Number of the entry that paid for it. */
+  /** Number of the entry that paid for it; 0 if that was lost with a store, and the order's name with it. */
   readonly entry: number
   /** 0 until it is in one. */
   readonly publication: number

@@ -13,6 +13,7 @@ import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
+import type { Withdrawal } from './entries.ts'
 import { orderedAt } from './order-names.ts'
 import { byAge } from './rules.ts'
 import type { Restoration } from './store.ts'
@@ -76,8 +77,16 @@ async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, b
   return true
 }
 
+interface ListedOrder {
+  readonly order: string
+  readonly count: number
+  readonly publication: number
+  /** The bank found its tokens on the ledger after the loss of its store, and has given it a new name. */
+  readonly isRecovered: boolean
+}
+
 /** Reads the bank's list of orders. Throws `malformed`. */
-function readOrders(reply: unknown): { order: string; count: number; publication: number }[] {
+export function readOrders(reply: unknown): ListedOrder[] {
   const listed = new FieldReader(reply, "the bank's orders", 'malformed').array('orders', Number.MAX_SAFE_INTEGER)
   return listed.map(value => {
     const fields = new FieldReader(value, 'an order', 'malformed')
@@ -85,13 +94,15 @@ function readOrders(reply: unknown): { order: string; count: number; publication
       order: fields.hex('order', 16),
       count: fields.integer('count', 1, limits.publicationTokens),
       publication: fields.integer('publication', 0, Number.MAX_SAFE_INTEGER),
+      isRecovered: fields.boolean('recovered', false),
     }
   })
 }
 
 /**
  * Stores orders that the bank knows and the wallet does not, as open ones. One that the wallet named itself since its
- * last restore shows that the store is an old copy. Throws what asking throws.
+ * last restore shows that the store is an old copy. A recovered one takes the place of an open order that the bank has
+ * forgotten and would charge for again. Throws what asking throws.
  */
 export async function findOrders(
   parties: Counterparties,
@@ -103,7 +114,8 @@ export async function findOrders(
   for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
     if (entry.kind === 'withdrawal') known.add(entry.order)
   const { certificates } = members.named('bank', own.bank)
-  for (const { order, count, publication } of orders) {
+  const listed = new Set(orders.map(({ order }) => order))
+  for (const { order, count, publication, isRecovered } of orders) {
     // a backup has tokens without the orders that brought them
     const hasTokens = certificates.some(({ fingerprint }) => book.store.group(fingerprint, publication))
     if (known.has(order) || hasTokens) continue
@@ -111,9 +123,14 @@ export async function findOrders(
     // whoever saw an order that the bank refused can send it again, so that one says nothing about the store
     const wasRefused = namedAt > 0 && book.store.wasRefused(order)
     if (!wasRefused && namedAt > (book.store.restoration()?.restoredAt ?? 0)) await doubtTokens(book)
-    const time = wasRefused ? namedAt : book.store.restoration()?.restoredAt
-    if (time !== undefined)
-      await book.note({ kind: 'withdrawal', number: book.nextNumber(), time, order, count, publication: undefined })
+    const restoredAt = book.store.restoration()?.restoredAt
+    if (!wasRefused && !isRecovered && restoredAt === undefined) continue
+    const time = wasRefused ? namedAt : (restoredAt ?? Date.now())
+    await book.note({ kind: 'withdrawal', number: book.nextNumber(), time, order, count, publication: undefined })
+    const forgotten = book.openEntries.find(
+      (entry): entry is Withdrawal => entry.kind === 'withdrawal' && entry.count === count && !listed.has(entry.order),
+    )
+    if (isRecovered && forgotten) await book.drop(forgotten)
   }
 }
 

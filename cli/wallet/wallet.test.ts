@@ -5,6 +5,7 @@ import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { certificateToPem, parseCertificate } from '../../proto/certificates.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
@@ -68,6 +69,26 @@ describe('withdrawing', () => {
     await expect(wallet.withdraw(7)).rejects.toMatchObject({ code: 'insufficient_funds' })
     expect(await wallet.history()).toHaveLength(1)
     expect(await wallet.recover()).toEqual({ outcomes: [], problem: undefined })
+  })
+
+  it('pays once for an order whose answer was lost together with the store of the bank', async () => {
+    const { world } = await setUp({ idleMs: 100 })
+    const wallet = await world.wallet('alice', 10)
+    await world.restartBank(store => fs.cpSync(store, `${store}.old`, { recursive: true }))
+    await wallet.withdraw(3)
+    const issue = world.bank.issueFinal.bind(world.bank)
+    vi.spyOn(world.bank, 'issueFinal').mockImplementation(async order => {
+      await issue(order)
+      throw new MupibError('stopped', 'the bank stops')
+    })
+    await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
+    await world.restartBank(store => {
+      fs.rmSync(store, { recursive: true })
+      fs.renameSync(`${store}.old`, store)
+    }, true)
+    await Promise.all([wallet.recover(), wallet.recover()])
+    expect([counts(wallet), world.moneyOf(wallet), wallet.book.openEntries]).toEqual([[6, 0, 0], 4n, []])
+    expect(await wallet.history()).toMatchObject([{ publication: 2 }, { publication: 1 }])
   })
 
   it('takes no tokens that are not as ordered, proved and signed', async () => {

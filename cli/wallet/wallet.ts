@@ -86,6 +86,7 @@ export class Wallet {
   readonly #ending = new AbortController()
   /** Withdrawals are stored one after the other, so that each is compared with all before it. */
   readonly #receiving = new Turn()
+  readonly #finding = new Turn()
   #isCurrent: Promise<void> | undefined
   /** Entries in progress, by number; nothing else works on them meanwhile. */
   readonly #busy = new Map<number, Promise<Outcome>>()
@@ -333,10 +334,18 @@ export class Wallet {
     mayBeOld = this.restoration !== undefined,
   ): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
     await this.#news.refresh()
-    const lost = mayBeOld
-      ? await findOrders(this.#parties, this.home, this.book).then(() => undefined, toMupibError)
-      : undefined
-    const outcomes = await Promise.all(this.book.openEntries.map(entry => this.#recoverEntry(entry)))
+    const repeatsOrder = this.book.openEntries.some(
+      ({ kind, number }) => kind === 'withdrawal' && !this.#busy.has(number),
+    )
+    const find = (): Promise<void> => findOrders(this.#parties, this.home, this.book)
+    const lost =
+      mayBeOld || repeatsOrder ? await this.#finding.run(find).then(() => undefined, toMupibError) : undefined
+    // a bank that has lost its store would fill an order a second time
+    const outcomes = await Promise.all(
+      this.book.openEntries.map(entry =>
+        lost && entry.kind === 'withdrawal' ? { entry, problem: lost } : this.#recoverEntry(entry),
+      ),
+    )
     // the bank was not asked about tokens that have arrived or become free just now
     if (outcomes.length > 0) this.#isCurrent = undefined
     // returns that came of them
