@@ -1,5 +1,6 @@
 // Rules that follow from the numbers, expiries and trust of a run's records, beside those that every report holds a run against.
 
+import { pauses } from '../../cli/vendor/retries.ts'
 import { recoveryOf } from '../experiments/checkers/healing.ts'
 import { check } from '../experiments/checkers/index.ts'
 import {
@@ -135,6 +136,9 @@ const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'w
 const harmedIn = (run: Run): ReadonlySet<string> =>
   new Set([...eventsOf(run, 'fault')].flatMap(({ action, nodes }) => (harmsStores.includes(action) ? nodes : [])))
 
+/** Milliseconds until a till asks an auditor again that was away for long. A user asks the till about as often. */
+const askedAgainMs = 2 * pauses.capMs
+
 /** I9: with everybody back, nothing stays open. Whoever stays revoked may leave something. */
 const allFinished: Checker = run => {
   const inquiry = new Inquiry('I9', 'what was begun comes to its end')
@@ -155,8 +159,8 @@ const allFinished: Checker = run => {
     // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
     if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue
     isAllTold = false
-    // a user of the load gives up some time after the deadline, even if everybody is still away
-    if (honest.has(user) && !isLost && at > healedAt)
+    // a user of the load gives up some time after the deadline, even if everybody is still away or has just come back
+    if (honest.has(user) && !isLost && at > healedAt + askedAgainMs)
       inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)
   }
   for (const { money } of eventsOf(run, 'money'))
