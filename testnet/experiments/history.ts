@@ -201,6 +201,8 @@ export type Seen =
       /** Digest of everything that equal nodes must have equal: chain, answers, state. */
       readonly content: string
       readonly check: 'sound' | 'damaged' | 'unread'
+      /** It holds an operator's permission to rejoin. */
+      readonly mayRejoin?: boolean
     }
   /** At the end: what a node answers for a record that some client had a certified answer to. */
   | {

@@ -406,6 +406,16 @@ const startsAgain: Checker = run => {
   return inquiry.finding()
 }
 
+/** I7: a permission to rejoin that stayed in a store would also apply to an old copy of it. */
+const rejoinsOnce: Checker = run => {
+  const inquiry = new Inquiry('I7', 'a permission to rejoin is for one start')
+  for (const { node, mayRejoin } of eventsOf(run, 'store')) {
+    inquiry.checked += 1
+    if (mayRejoin && !run.lost.includes(node)) inquiry.broken(`the store of ${node} may still rejoin`)
+  }
+  return inquiry.finding()
+}
+
 const checkers = [
   numbersOnce,
   expiredStay,
@@ -423,6 +433,7 @@ const checkers = [
   keptInTime,
   allFinished,
   startsAgain,
+  rejoinsOnce,
   decidedSoon,
   answeredSoon,
 ]

@@ -4,6 +4,7 @@ import { checkNode } from '../../../cli/node/check.ts'
 import { toMupibError } from '../../../cli/shared/errors.ts'
 import { readGenesis, readValidatorConfig } from '../../../node/config.ts'
 import { ChainStore } from '../../../node/replica/chain-store.ts'
+import { mayRejoin } from '../../../node/replica/journal.ts'
 import type { Database } from '../../../node/storage/database.ts'
 import { prefixes, rangeOf } from '../../../node/storage/keys.ts'
 import { openLevelDatabase } from '../../../node/storage/level-database.ts'
@@ -69,8 +70,11 @@ export async function readStore(actor: Actor, bug: (text: string) => void): Prom
   const node = actor.name
   try {
     const { height, stateRoot } = await checkNode(actor.configFile, () => {})
-    const content = await reading(actor, contentOf)
-    return { type: 'store', node, height, stateRoot, content, check: 'sound' }
+    const held = await reading(actor, async database => ({
+      content: await contentOf(database),
+      mayRejoin: mayRejoin(database),
+    }))
+    return { type: 'store', node, height, stateRoot, ...held, check: 'sound' }
   } catch (thrown) {
     const error = toMupibError(thrown)
     if (error.code === 'bug') bug(`node check of ${node}: ${error.message}`)
