@@ -147,6 +147,7 @@ export const formerBugs: readonly PlantedBug[] = [
       'if (!recover) return refuseOldStore(context, parts)',
       'if (!recover) return BUG ? undefined : refuseOldStore(context, parts)',
     ),
+    change('cli/auditor/queues.ts', 'from < names.length; from', 'from < names.length && !BUG; from'),
   ),
   bugInLossOf(/^bank$/)(
     'old-bank-not-told',
@@ -231,6 +232,11 @@ export const formerBugs: readonly PlantedBug[] = [
       await books.decided(kind, number, kept, [store.putAnswer(kind, number, kept)])
     const { sequence } = decideInSequence(this.#sequences[kind], digest, false)`,
     ),
+  ),
+  bugInLossOf(/^bank$/)(
+    'lost-order-paid-twice',
+    'a wallet repeats an order whose tokens a recovered bank has under another name',
+    change('cli/bank/service.ts', 'recovered: entry === 0', 'recovered: entry === 0 && !BUG'),
   ),
   bug(
     'one-validator-asked',
