@@ -80,7 +80,7 @@ export class Findings {
     if (count > perPartyMax) return { operations: [] }
     this.#counts.set(party, count)
     const content = toJson(finding)
-    this.#context.log({ kind: 'finding', finding: finding.kind, payload: finding.payload })
+    this.#context.log({ kind: 'finding', finding: finding.kind, payload: finding.payload, faults: finding.faults })
     const value = new TextEncoder().encode(toJson({ time: isoTime(Date.now()), finding }))
     const operation: WriteOp = {
       type: 'put',

@@ -231,8 +231,14 @@ export type Seen =
   | { readonly type: 'kept'; readonly publication: number; readonly time: number; readonly redemptionMs: number }
   /** Who made purchases, with the key in hex. Honest users have real wallets. */
   | { readonly type: 'user'; readonly user: string; readonly key: string; readonly isHonest: boolean }
-  /** An auditor noticed something about a payment that may prove misconduct, named by its kind. */
-  | { readonly type: 'finding'; readonly auditor: string; readonly kind: string; readonly payment: string }
+  /** An auditor noticed something about a payment that may prove misconduct, named by its kind. `faults` are the reasons of invalid tokens. */
+  | {
+      readonly type: 'finding'
+      readonly auditor: string
+      readonly kind: string
+      readonly payment: string
+      readonly faults?: readonly string[] | undefined
+    }
   /** At the end: what should have come to its end by then and did not. */
   | { readonly type: 'unfinished'; readonly what: string }
   /** The auditor's insurance book at the end, in minor units as decimal strings. */

@@ -123,9 +123,12 @@ const honestNeverBlamed: Checker = run => {
   }
   // a stolen payment is evidence against the thief
   const isRobbed = [...eventsOf(run, 'record')].some(({ signer }) => signer === thiefClient)
-  for (const { auditor, kind, payment } of eventsOf(run, 'finding'))
-    if (payments.has(payment) && !(isRobbed && kind === 'invalid_tokens'))
+  for (const { auditor, kind, payment, faults } of eventsOf(run, 'finding')) {
+    // and tokens that expired in its queue are evidence against the auditor
+    const isOwnFault = faults?.every(reason => reason === 'expired')
+    if (payments.has(payment) && !isOwnFault && !(isRobbed && kind === 'invalid_tokens'))
       inquiry.broken(`${auditor} finds ${kind} in payment ${brief(payment)}, which is honest`)
+  }
   inquiry.restsOn(counted(inquiry.checked, 'token block'))
   return inquiry.finding()
 }

@@ -229,7 +229,7 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
   const { redemptionMs } = openBankHome(field.files.dir).own
   for (const name of field.parties.filter(party => !adversaries.includes(party))) {
     for (const line of jsonLines(field.actor(name).logFile)) {
-      const { level, msg, event, finding, payload, publication, time, err, error, leader, reason } = line as {
+      const { level, msg, event, finding, payload, faults, publication, time, err, error, leader, reason } = line as {
         leader?: string
         reason?: string
         level?: number
@@ -237,6 +237,7 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
         event?: string
         finding?: string
         payload?: string
+        faults?: string[]
         publication?: number
         /** In ISO 8601. */
         time?: string
@@ -244,7 +245,7 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
         error?: { code?: string; message?: string }
       }
       if (event === 'finding' && finding !== undefined && payload !== undefined)
-        recorder.see({ type: 'finding', auditor: name, kind: finding, payment: payload })
+        recorder.see({ type: 'finding', auditor: name, kind: finding, payment: payload, faults })
       if (event === 'expired' && publication !== undefined && time !== undefined)
         recorder.see({ type: 'kept', publication, time: Date.parse(time), redemptionMs })
       // its clock may have jumped
