@@ -58,7 +58,7 @@ export function drawExperiment(seed: number): Manifest {
       ...drawLinks(random, kind),
       ...(kind.isExpiring ? { tokenLife: '6s' } : {}),
     },
-    load: { ...drawLoad(random, kind), ...(kind.hasChannels ? { channels: drawChannels(random) } : {}) },
+    load: { ...drawLoad(random, kind), ...(kind.hasChannels ? { channels: drawChannels(random, seed) } : {}) },
     phases: { warmUp: '500ms', faults: asText(faultsMs), settle: '300ms', rest: '3s' },
     faults: kind.isSlow ? [] : drawFaults(random, named, isLying ? [] : heavy),
   }
@@ -159,7 +159,7 @@ function drawLoad(random: Random, { isSlow, isExpiring, isBusy }: Kind): object 
 }
 
 /** Channels end while something is broken, and the longest of them soon after. */
-function drawChannels(random: Random): object {
+function drawChannels(random: Random, seed: number): object {
   const behaviours = [
     {},
     {},
@@ -167,7 +167,9 @@ function drawChannels(random: Random): object {
     { client: 'closes-old' },
     ...Object.keys(dishonestVendors).map(vendor => ({ vendor })),
   ]
-  const size = { count: 1, each: random.between(1, 2), rate: 20, payments: random.between(4, 16) }
+  // at the higher rate, a first channel is often over before the faults begin
+  const rate = seed % 3 === 1 ? 20 : 5
+  const size = { count: 1, each: random.between(1, 2), rate, payments: random.between(4, 16) }
   const ahead = random.pick([1, 4])
   const behaviour = random.pick(behaviours)
   // A till can contest a close only if the window outlasts the faults. The channel lasts longer still, or its claim
