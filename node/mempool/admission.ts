@@ -286,6 +286,17 @@ export class Admission {
   }
 
   /**
+   * Looks again at waiting records that another validator has announced. No commit tells of one that follows a refused
+   * record of another sequence, or whose certificate has expired. It is work for whoever got it later, and that
+   * validator would time out alone, view after view.
+   */
+  reconsider(digests: readonly Digest[]): void {
+    const { executor, mempool, now } = this.#ports
+    const waiting = digests.flatMap(digest => (mempool.isReady(digest) ? [] : (mempool.get(digest)?.signed ?? [])))
+    this.#tellOwed(waiting.filter(signed => executor.final.isRefused(signed, now())).map(({ digest }) => digest))
+  }
+
+  /**
    * After refusals, tells the core which records of a sequence will be refused for following a refused one, and which
    * are no longer work because the refusal cut them off. A client may have thousands here, so none costs a look into
    * the state.
@@ -327,7 +338,7 @@ export class Admission {
     }
   }
 
-  /** Tells the core about all records that have become work, since their signers may have become known. */
+  /** Tells the core about all records that have become work, since their signers or predecessors may have become known. */
   tellAllReady(): void {
     const sequences = new Map<string, SignedRecord>()
     for (const { sequence, signed } of this.#ports.mempool.waiting()) sequences.set(sequence, signed)

@@ -257,6 +257,8 @@ export class Replica {
     const held = commit.records.map(({ digest }) => digest).filter(digest => this.mempool.get(digest))
     if (held.length > 0) this.#loop.push({ type: 'dropped', records: held })
     this.#committed(commit)
+    // Waiting records may follow ones that were never held here.
+    this.admission.tellAllReady()
   }
 
   /** Removes decided records from the mempool. Records that waited for them may now be work. */
@@ -334,6 +336,7 @@ export class Replica {
 
   /** Another validator reports that it has these pending records. */
   announced(from: number, digests: readonly Digest[]): void {
+    this.admission.reconsider(digests)
     this.#missing.fetchAnnounced(from, digests)
   }
 
