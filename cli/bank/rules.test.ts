@@ -3,11 +3,12 @@ import { limits } from '../../proto/limits.ts'
 import { userKey } from '../testing/homes.ts'
 import { nextPublication } from './rules.ts'
 
+const order = (name: string, count: number) => ({ name, holder: userKey(name).publicKey, order: '', count })
+const names = (orders: readonly { name: string; count: number }[]) =>
+  orders.map(({ name, count }) => `${name} ${count}`)
+
 it('a publication holds orders of the holders by turns, whoever sent more', () => {
-  const order = (name: string, count: number) => ({ name, holder: userKey(name).publicKey, order: '', count })
   const all = limits.publicationTokens
-  const names = (orders: readonly { name: string; count: number }[]) =>
-    orders.map(({ name, count }) => `${name} ${count}`)
   const waiting = [order('alice', 5), order('alice', all), order('alice', 6), order('bob', 1), order('carol', 2)]
   const first = nextPublication(waiting)
   expect(names(first.taken)).toEqual(['alice 5', 'bob 1', 'carol 2'])
@@ -16,4 +17,9 @@ it('a publication holds orders of the holders by turns, whoever sent more', () =
   const second = nextPublication([...first.rest, order('bob', 3)])
   expect(names(second.taken)).toEqual([`alice ${all}`])
   expect(names(nextPublication(second.rest).taken)).toEqual(['bob 3', 'alice 6'])
+})
+
+it('a publication has one order of each holder, so that the ledger tells them apart', () => {
+  const { taken, rest } = nextPublication([order('alice', 1), order('alice', 2), order('bob', 3)])
+  expect([names(taken), names(rest)]).toEqual([['alice 1', 'bob 3'], ['alice 2']])
 })

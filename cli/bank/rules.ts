@@ -54,36 +54,28 @@ export function checkOrder({ count, holder, order }: TokenOrder): void {
     })
 }
 
-/** Puts every holder's first order before anybody's second, and so on. Otherwise keeps the order. */
-function inTurns<T extends TokenOrder>(orders: readonly T[]): T[] {
-  const counts = new Map<string, number>()
-  const rounds: T[][] = []
-  for (const order of orders) {
-    const holder = toHex(order.holder)
-    const round = counts.get(holder) ?? 0
-    counts.set(holder, round + 1)
-    const others = rounds[round] ?? []
-    others.push(order)
-    rounds[round] = others
-  }
-  return rounds.flat()
-}
-
-/** Takes as many orders as fit into one publication, with holders taking turns. The rest waits for the next. */
+/**
+ * Takes the first order of each holder, as many as fit into one publication. The rest waits for the next. Two orders of
+ * a holder would look like one on the ledger, so that a bank that has lost its store could give neither back.
+ */
 export function nextPublication<T extends TokenOrder>(
   waiting: readonly T[],
 ): { readonly taken: readonly (T & HolderShare)[]; readonly rest: readonly T[]; readonly tokens: number } {
-  const orders = inTurns(waiting)
-  let tokens = 0
-  let next = 0
+  const holders = new Set<string>()
   const taken: (T & HolderShare)[] = []
-  for (const order of orders) {
-    if (tokens + order.count > limits.publicationTokens) break
-    taken.push({ ...order, start: tokens })
-    tokens += order.count
-    next += 1
+  const [unserved, served]: [T[], T[]] = [[], []]
+  let tokens = 0
+  for (const order of waiting) {
+    const holder = toHex(order.holder)
+    if (holders.has(holder)) served.push(order)
+    else if (unserved.length > 0 || tokens + order.count > limits.publicationTokens) unserved.push(order)
+    else {
+      holders.add(holder)
+      taken.push({ ...order, start: tokens })
+      tokens += order.count
+    }
   }
-  return { taken, rest: orders.slice(next), tokens }
+  return { taken, rest: [...unserved, ...served], tokens }
 }
 
 /**
