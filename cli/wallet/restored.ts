@@ -13,7 +13,7 @@ import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
-import type { Withdrawal } from './entries.ts'
+import type { Entry, Withdrawal } from './entries.ts'
 import { orderedAt } from './order-names.ts'
 import { byAge } from './rules.ts'
 import type { Restoration } from './store.ts'
@@ -122,15 +122,16 @@ export async function findOrders(
     const namedAt = orderedAt(order, seed) ?? 0
     // whoever saw an order that the bank refused can send it again, so that one says nothing about the store
     const wasRefused = namedAt > 0 && book.store.wasRefused(order)
-    if (!wasRefused && namedAt > (book.store.restoration()?.restoredAt ?? 0)) await doubtTokens(book)
-    const restoredAt = book.store.restoration()?.restoredAt
-    if (!wasRefused && !isRecovered && restoredAt === undefined) continue
-    const time = wasRefused ? namedAt : (restoredAt ?? Date.now())
+    const isForgotten = (entry: Entry): entry is Withdrawal =>
+      entry.kind === 'withdrawal' && entry.count === count && !listed.has(entry.order)
+    const forgotten = isRecovered ? book.openEntries.find(isForgotten) : undefined
+    // the name of a recovered order no longer tells when it was made
+    const isNewer = isRecovered ? !forgotten : namedAt > (book.store.restoration()?.restoredAt ?? 0)
+    if (isNewer && !wasRefused) await doubtTokens(book)
+    const time = wasRefused ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
+    if (time === undefined) continue
     await book.note({ kind: 'withdrawal', number: book.nextNumber(), time, order, count, publication: undefined })
-    const forgotten = book.openEntries.find(
-      (entry): entry is Withdrawal => entry.kind === 'withdrawal' && entry.count === count && !listed.has(entry.order),
-    )
-    if (isRecovered && forgotten) await book.drop(forgotten)
+    if (forgotten) await book.drop(forgotten)
   }
 }
 

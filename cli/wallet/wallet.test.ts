@@ -60,6 +60,13 @@ const recoverTo = (wallet: Wallet, state: PaymentState): Promise<Outcome> =>
     { timeout: 10_000 },
   )
 
+const keepCopy = (store: string): void => fs.cpSync(store, `${store}.old`, { recursive: true })
+
+function restoreCopy(store: string): void {
+  fs.rmSync(store, { recursive: true })
+  fs.renameSync(`${store}.old`, store)
+}
+
 describe('withdrawing', () => {
   it('pays from the account, checks what comes, and drops an order that the bank refuses', async () => {
     const { world } = await setUp()
@@ -74,7 +81,7 @@ describe('withdrawing', () => {
   it('pays once for an order whose answer was lost together with the store of the bank', async () => {
     const { world } = await setUp({ idleMs: 100 })
     const wallet = await world.wallet('alice', 10)
-    await world.restartBank(store => fs.cpSync(store, `${store}.old`, { recursive: true }))
+    await world.restartBank(keepCopy)
     await wallet.withdraw(3)
     const issue = world.bank.issueFinal.bind(world.bank)
     vi.spyOn(world.bank, 'issueFinal').mockImplementation(async order => {
@@ -82,13 +89,20 @@ describe('withdrawing', () => {
       throw new MupibError('stopped', 'the bank stops')
     })
     await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
-    await world.restartBank(store => {
-      fs.rmSync(store, { recursive: true })
-      fs.renameSync(`${store}.old`, store)
-    }, true)
+    await world.restartBank(restoreCopy, true)
     await Promise.all([wallet.recover(), wallet.recover()])
     expect([counts(wallet), world.moneyOf(wallet), wallet.book.openEntries]).toEqual([[6, 0, 0], 4n, []])
     expect(await wallet.history()).toMatchObject([{ publication: 2 }, { publication: 1 }])
+  })
+
+  it('does not pay with recovered tokens that it has not ordered: it may be an old copy', async () => {
+    const { world } = await setUp({ idleMs: 100 })
+    const wallet = await world.wallet('alice', 10)
+    await world.restartBank(keepCopy)
+    await world.bank.issueFinal({ holder: wallet.home.key.publicKey, count: 2 })
+    await world.restartBank(restoreCopy, true)
+    expect((await wallet.recover(true)).problem).toMatchObject({ code: 'too_early' })
+    expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 2 })
   })
 
   it('takes no tokens that are not as ordered, proved and signed', async () => {
