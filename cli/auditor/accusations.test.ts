@@ -13,14 +13,14 @@ import {
   statementToJson,
 } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { groupDigest, signToken } from '../../proto/token.ts'
+import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
 import { parseEvidence } from '../evidence/evidence-file.ts'
 import { type Inputs, makeEvidence } from '../evidence/make.ts'
 import { verifyEvidence } from '../evidence/verify.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, type Identity } from '../shared/identity.ts'
-import { type PresentedPayment, paymentDigest } from '../shared/payment.ts'
+import { type PresentedPayment, paymentDigest, returnTo } from '../shared/payment.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { admit, identify, openAccount } from '../testing/bank.ts'
@@ -183,6 +183,19 @@ describe('an auditor', () => {
     expect(
       await newlyFound(() => present(user, user.pay(user.tokens)).then(() => auditor.queues.flush())),
     ).toHaveLength(4)
+  })
+
+  it('finds the one earlier payment that it has behind several that it has not', async () => {
+    const user = await newUser(5)
+    const { network } = world.net.ledger
+    for (const token of user.tokens.slice(0, 4)) {
+      const given = { ...returnTo('bank', Date.now()), tokens: [token] }
+      await world.bank.takeBack({ ...given, signature: signPayload(paymentDigest(network, given), user.key) })
+    }
+    await present(user, user.pay(user.tokens.slice(4)))
+    await auditor.queues.flush()
+    const cheat = () => present(user, user.pay(user.tokens)).then(() => auditor.queues.flush())
+    expect(await newlyFound(cheat)).toEqual([`double_spending ${user.name} charged`])
   })
 
   it('lists a megabyte or so about one party, and still all about the others', async () => {

@@ -196,7 +196,7 @@ export class Accusations {
     return certificate ? { ...none, evidence: this.#prove(claim, [certificate, ...more]) } : owed
   }
 
-  /** Makes one piece of evidence for each of the first few payments that had consumed tokens of this one. */
+  /** Makes one piece of evidence for each of a few other payments that had consumed tokens of this one. */
   async #doubleSpendings(about: {
     readonly payload: Digest
     readonly user: string
@@ -210,7 +210,7 @@ export class Accusations {
     let isComplete = true
     const spentIn = ({ charged, firstUse }: TokenVerdict): Digest | undefined =>
       charged && firstUse && firstUse.payload !== payload ? firstUse.payload : undefined
-    for (const token of firstOfEach(tokens, spentIn).slice(0, firstUsesMax)) {
+    for (const token of firstOfEach(tokens, spentIn)) {
       const { payload: firstPayload, record } = tokens[token]!.firstUse!
       const first =
         this.#context.store.payments.presented(firstPayload) ??
@@ -225,7 +225,8 @@ export class Accusations {
         second: kept.payment,
         proof: prove(token),
       } as const
-      evidence.push(...this.#prove(claim, [kept.certificate]))
+      // only pieces count, since the user chooses the tokens, and may begin with uses that nobody can show
+      if (evidence.push(...this.#prove(claim, [kept.certificate])) >= firstUsesMax) return { ...none, evidence }
     }
     return { evidence, isComplete }
   }
