@@ -58,12 +58,16 @@ export interface AdmissionPorts {
 const withoutRest = (bytes: Uint8Array): Uint8Array =>
   bytes.buffer.byteLength > 2 * bytes.length ? new Uint8Array(bytes) : bytes
 
+/** Milliseconds after which a waiting record is worth another look into the state, however often it is announced. */
+const reconsiderMs = 1_000
+
 export class Admission {
   readonly #ports: AdmissionPorts
   /** Checks signatures inside records ahead of the vote, using at most a quarter of this node's time. */
   readonly #checks = new FairQueue(4, 3)
   readonly #releases = new Set<NodeJS.Timeout>()
   readonly #check = createSignatureCheck()
+  #reconsidered = { since: 0, digests: new Set<Digest>() }
 
   constructor(ports: AdmissionPorts) {
     this.#ports = ports
@@ -292,8 +296,14 @@ export class Admission {
    */
   reconsider(digests: readonly Digest[]): void {
     const { executor, mempool, now } = this.#ports
-    const waiting = digests.flatMap(digest => (mempool.isReady(digest) ? [] : (mempool.get(digest)?.signed ?? [])))
-    this.#tellOwed(waiting.filter(signed => executor.final.isRefused(signed, now())).map(({ digest }) => digest))
+    if (performance.now() - this.#reconsidered.since > reconsiderMs)
+      this.#reconsidered = { since: performance.now(), digests: new Set() }
+    for (const digest of digests) {
+      const held = mempool.get(digest)
+      if (!held || mempool.isReady(digest) || this.#reconsidered.digests.has(digest)) continue
+      this.#reconsidered.digests.add(digest)
+      if (executor.final.isRefused(held.signed, now())) this.#tellOwed([digest])
+    }
   }
 
   /**

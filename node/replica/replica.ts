@@ -256,13 +256,11 @@ export class Replica {
   #synced(commit: Commit): void {
     const held = commit.records.map(({ digest }) => digest).filter(digest => this.mempool.get(digest))
     if (held.length > 0) this.#loop.push({ type: 'dropped', records: held })
-    this.#committed(commit)
-    // Waiting records may follow ones that were never held here.
-    this.admission.tellAllReady()
+    this.#committed(commit, true)
   }
 
   /** Removes decided records from the mempool. Records that waited for them may now be work. */
-  #committed(commit: Commit): void {
+  #committed(commit: Commit, isFetched = false): void {
     const { admission } = this
     const refused = new Set(commit.records.filter(({ verdict }) => verdict.refusal).map(({ digest }) => digest))
     const sequences = this.mempool.remove(commit.records.map(({ digest }) => digest))
@@ -271,10 +269,9 @@ export class Replica {
       admission.tellReady(sample)
       if (refused.size > 0) admission.tellAfterRefusals(sequence, sample, refused)
     }
-    if (commit.membersChanged) {
-      admission.tellAllReady()
-      admission.tellAfterDeaths()
-    }
+    // In a fetched block, waiting records may have predecessors that were never held here.
+    if (commit.membersChanged || isFetched) admission.tellAllReady()
+    if (commit.membersChanged) admission.tellAfterDeaths()
     this.announcements.progress(commit.records)
     this.#options.committed(commit)
   }

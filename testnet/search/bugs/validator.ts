@@ -120,11 +120,7 @@ export const validatorBugs: readonly PlantedBug[] = [
   bug(
     'dead-records-never-refused',
     'records of a certificate that was revoked meanwhile are never answered',
-    change(
-      'node/replica/replica.ts',
-      '      admission.tellAfterDeaths()\n',
-      '      if (!BUG) admission.tellAfterDeaths()\n',
-    ),
+    change('node/replica/replica.ts', 'admission.tellAfterDeaths()', 'if (!BUG) admission.tellAfterDeaths()'),
   ),
   bug(
     'fetched-blocks-not-told',
