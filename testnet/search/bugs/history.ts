@@ -1,7 +1,6 @@
 // Bugs that the programs once had, planted again as they were. Attacks and everyday use had found them.
 import { bug, bugInLoss, bugInLossOf, change, type PlantedBug } from './change.ts'
 
-const selection = 'node/mempool/selection.ts'
 const memo = 'node/ledger/signature-memo.ts'
 const restored = 'cli/wallet/restored.ts'
 const ownRecords = 'cli/shared/own-records.ts'
@@ -77,20 +76,6 @@ export const formerBugs: readonly PlantedBug[] = [
       'node/sync/announcements.ts',
       'if (this.#timer || this.#isStopped || mempool.size === 0) return',
       'if (this.#timer || mempool.size === 0 || (this.#isStopped && !BUG)) return',
-    ),
-  ),
-  bug(
-    'refused-of-another-sequence',
-    'a record is proposed because it follows a refused one of another sequence',
-    change(selection, 'previous.sequence === sequence', '(previous.sequence === sequence || BUG)'),
-  ),
-  bug(
-    'refused-proposed-again',
-    'a record is proposed that the chain below has refused already',
-    change(
-      selection,
-      'digests.filter(digest => !this.#isTaken(digest))',
-      'digests.filter(digest => !this.#isTaken(digest) || (!this.#chosen.has(digest) && BUG))',
     ),
   ),
   bug(

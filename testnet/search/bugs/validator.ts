@@ -104,15 +104,6 @@ export const validatorBugs: readonly PlantedBug[] = [
     ),
   ),
   bug(
-    'successors-wait-forever',
-    'records that waited for another one do not become work once that is final',
-    change(
-      'node/replica/replica.ts',
-      '      admission.tellReady(sample)\n',
-      '      if (!BUG) admission.tellReady(sample)\n',
-    ),
-  ),
-  bug(
     'cut-off-records-stay-work',
     'what a refusal has cut off stays work, so that leaders find nothing to propose',
     change('node/mempool/mempool.ts', 'if (number < unbroken) continue', 'if (number < unbroken || BUG) continue'),

@@ -211,4 +211,47 @@ export const consensusBugs: readonly ConsensusBug[] = [
     ],
     wish: { adversaries: ['lying-peer'] },
   },
+  {
+    name: 'successors-wait-forever',
+    summary: 'records that waited for another one do not become work once that is final',
+    patches: [
+      change(
+        'node/replica/replica.ts',
+        '      admission.tellReady(sample)\n',
+        '      if (!BUG) admission.tellReady(sample)\n',
+      ),
+    ],
+  },
+  {
+    name: 'refused-of-another-sequence',
+    summary: 'a record is proposed because it follows a refused one of another sequence',
+    patches: [
+      change('node/mempool/selection.ts', 'previous.sequence === sequence', '(previous.sequence === sequence || BUG)'),
+    ],
+  },
+  {
+    name: 'refused-proposed-again',
+    summary: 'a record is proposed that the chain below has refused already',
+    patches: [
+      change(
+        'node/mempool/selection.ts',
+        'digests.filter(digest => !this.#isTaken(digest))',
+        'digests.filter(digest => !this.#isTaken(digest) || (!this.#chosen.has(digest) && BUG))',
+      ),
+    ],
+  },
+  {
+    name: 'waiting-not-reconsidered',
+    summary: 'a record that follows a refused one of another sequence is work only where it came later',
+    patches: [
+      change('node/replica/replica.ts', '    this.admission.reconsider(', '    if (!BUG) this.admission.reconsider('),
+    ],
+  },
+  {
+    name: 'fetched-predecessor-missed',
+    summary: 'a record does not become work when its predecessor comes in a fetched block',
+    patches: [
+      change('node/replica/replica.ts', 'membersChanged || isFetched', 'membersChanged || (isFetched && !BUG)'),
+    ],
+  },
 ]

@@ -1,10 +1,11 @@
 // Who takes part in a consensus simulation: keys, genesis, and the records that banks publish to give validators work.
 
+import { LRUCache } from 'lru-cache'
 import type { Timing } from '../../../consensus/types.ts'
 import { createGenesis, type Genesis } from '../../../proto/genesis.ts'
 import { type Digest, sha256, sha256Hex, zeroDigest } from '../../../proto/hash.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../../proto/keys.ts'
-import { type Publication, type SignedRecord, signRecord } from '../../../proto/records.ts'
+import { type Publication, type Revocation, type SignedRecord, signRecord } from '../../../proto/records.ts'
 import { epochMs } from '../../simulated/scheduler.ts'
 
 const keys = new Map<string, SigningKey>()
@@ -24,23 +25,31 @@ export const banks = 3
 /** Nobody checks certificates here, so that any bytes will do. */
 const certificateOf = (name: string): Uint8Array => Buffer.from(`certificate of ${name}`)
 
-const geneses = new Map<string, Genesis>()
+const geneses = new LRUCache<string, Genesis>({ max: 256 })
+
+interface Settings {
+  readonly proposalRecords?: number | undefined
+  /** The virtual millisecond at which the first bank's certificate ends. */
+  readonly expiresAt?: number
+  readonly bytesPerDay?: number
+}
 
 /** A network of validators and three banks. */
-export function genesisOf(validators: number, timing: Timing, proposalRecords = 32): Genesis {
-  const name = JSON.stringify([validators, timing, proposalRecords])
-  const genesis = geneses.get(name) ?? newGenesis(validators, timing, proposalRecords)
+export function genesisOf(validators: number, timing: Timing, settings: Settings = {}): Genesis {
+  const name = JSON.stringify([validators, timing, settings])
+  const genesis = geneses.get(name) ?? newGenesis(validators, timing, settings)
   geneses.set(name, genesis)
   return genesis
 }
 
-function newGenesis(validators: number, timing: Timing, proposalRecords: number): Genesis {
+function newGenesis(validators: number, timing: Timing, settings: Settings): Genesis {
+  const { proposalRecords = 32, expiresAt, bytesPerDay = 64_000_000_000 } = settings
   const root = certificateOf('authority')
   return createGenesis({
     name: 'simulated',
     time: epochMs - 10_000,
     timing: { ...timing, settlementMs: 1, paymentMs: 600_000 },
-    limits: { proposalRecords, clientRecords: Math.min(8, proposalRecords), clientBytesPerDay: 64_000_000_000 },
+    limits: { proposalRecords, clientRecords: Math.min(8, proposalRecords), clientBytesPerDay: bytesPerDay },
     authority: { publicKey: keyOf('authority').publicKey, fingerprint: sha256Hex(root) },
     roots: [root],
     validators: Array.from({ length: validators }, (_, index) => ({
@@ -50,10 +59,18 @@ function newGenesis(validators: number, timing: Timing, proposalRecords: number)
     members: Array.from({ length: banks + 1 }, (_, index) => {
       const { publicKey } = keyOf(`bank-${index}`)
       const certificateDer = certificateOf(`bank-${index}`)
-      const certificate = { fingerprint: sha256Hex(certificateDer), publicKey, ...validity }
+      const end = index === 0 && expiresAt !== undefined ? { notAfter: epochMs + expiresAt } : {}
+      const certificate = { fingerprint: sha256Hex(certificateDer), publicKey, ...validity, ...end }
       return { name: `bank-${index}`, role: 'bank' as const, certificate, certificateDer, tokenValue: 1n }
     }),
   })
+}
+
+/** The authority's first record, which revokes the first bank. */
+export function revocationOf(network: Digest): SignedRecord {
+  const links = { network, signer: sha256Hex(certificateOf('authority')), number: 1, previous: zeroDigest }
+  const certificate = sha256Hex(certificateOf('bank-0'))
+  return signRecord<Revocation>({ kind: 'revocation', ...links, certificate, reason: 'search' }, keyOf('authority'))
 }
 
 /** Signs the publications of a bank, one after the other. */
@@ -68,14 +85,18 @@ export class Bank {
   }
 
   publish(): SignedRecord {
-    const name = `bank-${this.#index}`
     const { number, digest } = this.#last
-    const times = { issuedAt: epochMs, payBy: epochMs + dayMs, expiry: epochMs + 2 * dayMs }
-    const signer = sha256Hex(certificateOf(name))
-    const links = { network: this.#network, signer, number: number + 1, previous: digest }
-    const hashes = sha256(Buffer.from(`${name} ${number}`))
-    const signed = signRecord<Publication>({ kind: 'publication', value: 1n, ...links, ...times, hashes }, keyOf(name))
+    const signed = this.sign(number + 1, digest, `${number}`)
     this.#last = { number: number + 1, digest: signed.digest }
     return signed
+  }
+
+  /** Signs a publication for any place in its sequence. The ledger refuses any value but 1. */
+  sign(number: number, previous: Digest, content: string, value = 1n): SignedRecord {
+    const name = `bank-${this.#index}`
+    const times = { issuedAt: epochMs, payBy: epochMs + dayMs, expiry: epochMs + 2 * dayMs }
+    const links = { network: this.#network, signer: sha256Hex(certificateOf(name)), number, previous }
+    const hashes = sha256(Buffer.from(`${name} ${content}`))
+    return signRecord<Publication>({ kind: 'publication', value, ...links, ...times, hashes }, keyOf(name))
   }
 }

@@ -32,6 +32,8 @@ export interface Submission {
   readonly bank: number
   readonly nodes: readonly number[]
   readonly gossips: boolean
+  /** Of a dishonest bank. `follows` is the place of an earlier submission, counted back from this one. */
+  readonly tangle?: { readonly follows: number; readonly step: number; readonly isInvalid: boolean }
 }
 
 /** Probabilities for each message. */
@@ -59,6 +61,8 @@ export interface Scenario {
   readonly healMs: number
   readonly faults: readonly Fault[]
   readonly submissions: readonly Submission[]
+  /** What stops the first bank: its certificate expires or is revoked at a virtual millisecond, or it may add only so many bytes. */
+  readonly bankEnds?: { readonly expiresAt?: number; readonly revokedAt?: number; readonly bytesPerDay?: number }
   /** Banks submit again what is undecided once all faults are over. */
   readonly banksRepeat: boolean
   /** Validators that run twice under one key, and on which side each process stands in each view: see twins.ts. */
@@ -96,6 +100,7 @@ export function drawScenario(seed: number, wish: Wish = {}): Scenario {
   const delayMs = random.pick([1, 5, 20, 40])
   const isLossy = random.chance(0.5)
   const rate = (most: number): number => (isLossy && random.chance(0.5) ? (most * random.below(100)) / 100 : 0)
+  const tangle = drawTangle(new Random(seed).fork(5), validators, healMs)
   return {
     validators,
     timing,
@@ -109,7 +114,8 @@ export function drawScenario(seed: number, wish: Wish = {}): Scenario {
     ...roles,
     healMs,
     faults: drawFaults(random.fork(3), validators, healMs, roles.losesStore, wish.fault),
-    submissions: drawSubmissions(random.fork(4), validators, healMs),
+    submissions: [...drawSubmissions(random.fork(4), validators, healMs), ...tangle],
+    ...(tangle.length > 0 ? { bankEnds: drawBankEnd(new Random(seed).fork(6), healMs) } : {}),
     banksRepeat: wish.banksRepeat ?? random.chance(0.6),
   }
 }
@@ -129,13 +135,15 @@ function drawRoles(random: Random, validators: number, wish: Wish): Roles {
   const skewMs = all.map(() => random.below(2 * skew + 1) - skew)
   const isByzantine = random.chance(0.5)
   const count = wish.byzantine ?? (!wish.adversaries && random.chance(0.2) ? 0 : faultsTolerated(validators))
-  for (const node of random.shuffle(all).slice(0, count)) {
+  for (const [place, node] of random.shuffle(all).slice(0, count).entries()) {
     const part = random.below(10)
     if (wish.adversaries || wish.byzantine !== undefined)
       byzantine[node] = random.pick(wish.adversaries ?? adversaryNames)
     else if (wish.fault === 'loseStore') losesStore.push(node)
     else if (wish.isWrong) wrongFrom[node] = random.between(1, 4)
-    else if (isByzantine && !wish.fault) byzantine[node] = random.pick(adversaryNames)
+    // the second of two may be a liar's victim instead
+    else if (isByzantine && !wish.fault && (place === 0 || part % 2 === 0))
+      byzantine[node] = random.pick(adversaryNames)
     else if (part < 3) deadAtEnd.push(node)
     else if (part < 4) wrongFrom[node] = random.between(1, 8)
     else if (part < 5) skewMs[node] = random.pick([-5000, -1000, 1000, 5000])
@@ -218,4 +226,39 @@ function drawSubmissions(random: Random, validators: number, until: number): Sub
     nodes: random.shuffle(all).slice(0, random.pick([1, 1, 2, validators])),
     gossips: random.chance(0.5),
   }))
+}
+
+/**
+ * In one schedule of four, two banks also sign records that repeat or skip a number, follow any other record, or are invalid. They come in any order,
+ * and in bursts, so that refusals meet blocks that are not final yet.
+ */
+function drawTangle(random: Random, validators: number, until: number): Submission[] {
+  if (random.chance(0.75)) return []
+  const all = [...Array(validators).keys()]
+  const bursts = Array.from({ length: random.between(1, 3) }, () => random.below(until - 100))
+  return Array.from({ length: random.between(6, 24) }, () => ({
+    at: random.pick(bursts) + random.below(random.pick([1, 100])),
+    bank: random.pick([0, 0, 1]),
+    nodes: random.shuffle(all).slice(0, random.pick([1, 2, validators, validators])),
+    gossips: random.chance(0.3),
+    tangle: {
+      follows: random.pick([1, 1, 1, 2, 3, 8]),
+      step: random.pick([1, 1, 1, 1, 0, 2]),
+      isInvalid: random.chance(0.2),
+    },
+  }))
+}
+
+function drawBankEnd(random: Random, until: number): NonNullable<Scenario['bankEnds']> {
+  const at = random.below(until)
+  const bytesPerDay = random.pick([2_000, 8_000, 20_000])
+  return random.pick([
+    {},
+    {},
+    {},
+    { expiresAt: at },
+    { revokedAt: at },
+    { bytesPerDay },
+    { revokedAt: at, bytesPerDay },
+  ])
 }

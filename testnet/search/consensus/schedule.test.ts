@@ -84,15 +84,20 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'parent-not-checked': [63, 'I9'],
   'outcome-not-compared': [1, 'I5'],
   'nullify-and-finalize': [13, 'I7'],
-  'notarize-twice': [3, 'I7'],
+  'notarize-twice': [14, 'I7'],
   'held-votes-not-asked': [63, 'I7'],
   'nullify-without-repeat': [2, 'I9'],
   'late-notarization-ignored': [18, 'I9'],
   'timeout-fixed': [1, 'I9'],
-  'fetch-pinned': [23, 'I9'],
+  'fetch-pinned': [84, 'I9'],
   'records-not-announced': [4, 'I9'],
   'certificates-unverified': [1, 'I7'],
   'catch-up-unverified': [22, 'bug'],
+  'successors-wait-forever': [15, 'bug'],
+  'refused-of-another-sequence': [2215, 'bug'],
+  'refused-proposed-again': [153, 'bug'],
+  'waiting-not-reconsidered': [2428, 'I9'],
+  'fetched-predecessor-missed': [17, 'bug'],
 }
 
 describe('planted bugs are found', () => {
@@ -102,6 +107,10 @@ describe('planted bugs are found', () => {
 
   test.for(Object.entries(found))('%s', async ([bug, [seed, rule]]) => {
     expect((await run(seed, { bug })).violations[0]?.invariant).toBe(rule)
+  })
+
+  test('and without them these seeds break no rule', async () => {
+    expect(await broken([...new Set(Object.values(found).map(([seed]) => seed))])).toEqual([])
   })
 })
 
@@ -115,7 +124,7 @@ test('a seed gives one trace, on every machine, whether it is printed or not', a
   // Rewritten with `-u` when what a seed draws or what validators do has changed, never for another reason.
   expect(traces).toMatchInlineSnapshot(`
     [
-      "e70d916e",
+      "562a4c51",
       "f69f54ae",
       "d076ff64",
       "7883b6d7",

@@ -4,7 +4,7 @@ import { createAgreement } from '../../../consensus/invariants/agreement.ts'
 import type { Invariant, Observed, Violation } from '../../../consensus/invariants/invariant.ts'
 import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
 import { createVotes } from '../../../consensus/invariants/votes.ts'
-import type { Message } from '../../../consensus/types.ts'
+import type { CoreEvent, Message } from '../../../consensus/types.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
@@ -13,7 +13,7 @@ import { Scheduler } from '../../simulated/scheduler.ts'
 import { FaultInjector } from './faults.ts'
 import { Links } from './links.ts'
 import { boundOf, HealingTimeouts } from './liveness.ts'
-import { Bank, banks, genesisOf } from './network.ts'
+import { Bank, banks, genesisOf, revocationOf } from './network.ts'
 import type { Scenario } from './scenario.ts'
 import { Validator, viewOf, type World } from './validator.ts'
 import { Words } from './words.ts'
@@ -65,7 +65,10 @@ class Schedule implements World {
     this.#print = print
     this.scheduler = new Scheduler(seed, 'promises')
     // twins have work for one view after the other
-    this.genesis = genesisOf(scenario.validators, scenario.timing, scenario.twins && 1)
+    this.genesis = genesisOf(scenario.validators, scenario.timing, {
+      proposalRecords: scenario.twins && 1,
+      ...scenario.bankEnds,
+    })
     const all = [...Array(scenario.validators).keys()]
     const conspiracy = new WeakMap()
     const liars = Object.keys(scenario.byzantine).map(Number)
@@ -98,11 +101,18 @@ class Schedule implements World {
       this.#isCaught = true
       return
     }
+    if (observed.type === 'reports') this.#checkOwnProposal(validator, observed.event)
     const observation = { at: this.scheduler.now, node: validator.position, ...observed }
     for (const invariant of this.#invariants) {
       const text = invariant.observe(observation)
       if (text !== undefined) this.#violate(invariant.name, text)
     }
+  }
+
+  #checkOwnProposal(validator: Validator, event: CoreEvent): void {
+    // its clock may have jumped
+    if (event.type === 'rejected' && event.leader === validator.index && !event.reason.startsWith('its time'))
+      this.failed(validator, `its own proposal is invalid: ${event.reason}`)
   }
 
   #trace({ position }: Validator, observed: Observed): void {
@@ -154,13 +164,25 @@ class Schedule implements World {
 
   #submitAll(): SignedRecord[] {
     const issuers = Array.from({ length: banks }, (_, index) => new Bank(genesisHash(this.genesis), index))
-    return this.#scenario.submissions.map(({ bank, at, nodes, gossips }) => {
-      const signed = issuers[bank]!.publish()
+    const records: SignedRecord[] = []
+    for (const { bank, at, nodes, gossips, tangle } of this.#scenario.submissions) {
+      const issuer = issuers[bank]!
+      const last = tangle && records.at(-tangle.follows)
+      const number = Math.max(2, (last?.record.number ?? 0) + (tangle?.step ?? 0))
+      const signed = last
+        ? issuer.sign(number, last.digest, `tangle ${records.length}`, tangle.isInvalid ? 2n : 1n)
+        : issuer.publish()
+      records.push(signed)
       this.scheduler.after(at, undefined, () => {
         for (const node of nodes) this.#submit(this.validators[node]!, signed, gossips)
       })
-      return signed
-    })
+    }
+    const revokedAt = this.#scenario.bankEnds?.revokedAt
+    if (revokedAt !== undefined)
+      this.scheduler.after(revokedAt, undefined, () => {
+        for (const validator of this.validators) this.#submit(validator, revocationOf(genesisHash(this.genesis)), false)
+      })
+    return records
   }
 
   #submit(validator: Validator, { bytes }: SignedRecord, gossips: boolean): void {
@@ -203,7 +225,11 @@ class Schedule implements World {
     let end = await runToBound()
     boundMs = Math.max(boundMs, boundOf(this.#scenario, timeouts.ms))
     if (end === 'time') end = await runToBound()
-    if (end === 'done') return { recoveryMs: Math.round(this.scheduler.now - now), boundMs }
+    if (end === 'done') {
+      const recoveryMs = Math.round(this.scheduler.now - now)
+      if (this.#scenario.submissions.some(({ tangle }) => tangle)) await this.#rest(sound, 4 * boundMs)
+      return { recoveryMs, boundMs }
+    }
     const where = sound.map(
       one =>
         `v${one.position} ${one.signing} view ${one.view} height ${one.height}${one.hasDecided(probe.digest) ? ' decided' : ''}`,
@@ -214,6 +240,14 @@ class Schedule implements World {
         `${end === 'events' ? 'too many events' : `not decided everywhere within ${boundMs} ms of the end of all faults`}: ${where.join(', ')}`,
       )
     return { recoveryMs: undefined, boundMs }
+  }
+
+  /** I9: whatever a bank has signed, validators run out of work. */
+  async #rest(sound: readonly Validator[], limitMs: number): Promise<void> {
+    const busy = (): Validator | undefined => sound.find(one => one.hasWork)
+    const isDone = (): boolean => this.#violations.length > 0 || !busy()
+    if ((await this.scheduler.run({ until: this.scheduler.now + limitMs, isDone, eventsMax })) !== 'done')
+      this.#violate('I9', `v${busy()!.position} never runs out of work`)
   }
 
   #result(

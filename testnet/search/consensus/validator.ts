@@ -102,7 +102,11 @@ export class Validator implements End {
       observe: effect => this.#observe(effect),
       wrote: () => {},
       provable: () => {},
-      committed: () => this.#committed(),
+      committed: ({ tip }) => {
+        this.#committed()
+        // a later commit may still be on its way to the disk
+        if (tip.block.digest === replica.executor.tip.block.digest) this.#checkWaiting()
+      },
       caughtUp: () => {},
       failed,
       stopped: failed,
@@ -263,6 +267,10 @@ export class Validator implements End {
     return this.replica?.core.signing ?? 'down'
   }
 
+  get hasWork(): boolean {
+    return this.replica !== undefined && this.replica.core.pending.size > 0
+  }
+
   hasDecided(record: Digest): boolean {
     // asked after every event, and a look into the mempool is cheaper than one into the store
     return this.replica !== undefined && !this.replica.executor.held(record) && this.#home!.chain.isDecided(record)
@@ -282,6 +290,14 @@ export class Validator implements End {
       const own = outcomeOf(verdictRoot, stateRoot, historyRoot)
       this.#see({ type: 'finalizes', final: { block, outcome }, own })
     }
+  }
+
+  /** No record waits for a predecessor once the final chain has reached its number. */
+  #checkWaiting(): void {
+    const { mempool, executor } = this.replica!
+    for (const { signed, isProposedOnly } of mempool.waiting())
+      if (!isProposedOnly && signed.record.number <= executor.final.sequenceOf(signed)!.head.number + 1)
+        this.#world.failed(this, 'a record whose turn has come is no work')
   }
 
   #observe(effect: Effect): void {
