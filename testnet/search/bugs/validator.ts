@@ -112,6 +112,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'dead-records-never-refused',
     'records of a certificate that was revoked meanwhile are never answered',
     change('node/replica/replica.ts', 'admission.tellAfterDeaths()', 'if (!BUG) admission.tellAfterDeaths()'),
+    change('node/replica/replica.ts', '    this.admission.reconsider(', '    if (!BUG) this.admission.reconsider('),
   ),
   bug(
     'fetched-blocks-not-told',
