@@ -11,7 +11,7 @@ import {
 } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decodeRecordVerdict, encodeRecordVerdict } from '../../proto/verdict.ts'
-import type { ClientFrame, ClientMessage, RecordAnswer } from '../../proto/wire/codec.ts'
+import { type ClientFrame, type ClientMessage, encodeClientFrame, type RecordAnswer } from '../../proto/wire/codec.ts'
 import { createHost } from '../p2p/host.ts'
 import { createSessionServer } from '../p2p/sessions.ts'
 import { createTestNetwork, type Script, seedOfName, type TestNetwork, type TestValidator } from '../testing/client.ts'
@@ -622,25 +622,52 @@ describe('height', () => {
   })
 })
 
+/** Opens a link to the first validator. */
+async function linkTo(net: TestNetwork) {
+  const { host } = net.validators[0]!
+  const own = await createHost({
+    privateKey: seedOfName('bank'),
+    listen: [],
+    networkTag: networkTagOf(net.ledger.network),
+    isAdmitted: () => 'validator',
+  })
+  await own.start()
+  const handlers = { onUp: vi.fn(), onDown: vi.fn(), onFrame: vi.fn() }
+  const place = { index: 0, name: 'v1', peerId: host.peerId, addresses: host.multiaddrs() }
+  const link = new ValidatorLink({ host: own, ...place, random: () => 0, handlers })
+  toClose.push({ close: () => own.stop() }, link)
+  await until(() => link.isUp)
+  return { link, handlers }
+}
+
 describe('connections', () => {
+  it("give a validator's frames a quarter of the time", async () => {
+    const net = await createTestNetwork(1)
+    toClose.push(net)
+    const { link, handlers } = await linkTo(net)
+    const now = performance.now.bind(performance)
+    let workedMs = 0
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + workedMs)
+    onTestFinished(() => clock.mockRestore())
+    const begun: number[] = []
+    handlers.onFrame.mockImplementation(() => {
+      begun.push(performance.now())
+      workedMs += 50
+    })
+    const sentAt = performance.now()
+    for (let id = 1; id <= 5; id++) link.send(encodeClientFrame({ id, type: 'queryStatus' }))
+    await until(() => begun.length === 5)
+    // the work for four of them, less the burst
+    expect(begun[4]! - sentAt).toBeGreaterThan(4 * (200 - 50) - 1)
+  })
+
   it('start anew if a validator does not read, so that what waits for it is freed', async () => {
     const net = await createTestNetwork(1)
     toClose.push(net)
     const { host } = net.validators[0]!
     await host.unhandle(host.protocol('client'))
     await createSessionServer({ host, inFlightMax: 1, onSession: () => ({ onFrame: () => new Promise(() => {}) }) })
-    const own = await createHost({
-      privateKey: seedOfName('bank'),
-      listen: [],
-      networkTag: networkTagOf(net.ledger.network),
-      isAdmitted: () => 'validator',
-    })
-    await own.start()
-    const handlers = { onUp: vi.fn(), onDown: vi.fn(), onFrame: vi.fn() }
-    const place = { index: 0, name: 'v1', peerId: host.peerId, addresses: host.multiaddrs() }
-    const link = new ValidatorLink({ host: own, ...place, random: () => 0, handlers })
-    toClose.push({ close: () => own.stop() }, link)
-    await until(() => link.isUp)
+    const { link, handlers } = await linkTo(net)
     const frame = new Uint8Array(limits.recordBytes)
     for (let sent = 0; sent < 2 * clientSettings.queuedBytes; sent += frame.length) link.send(frame)
     expect(handlers.onDown).toHaveBeenCalledOnce()
