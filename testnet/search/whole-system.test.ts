@@ -13,6 +13,7 @@ test.for([
   [655, 'a consumed token is spent again after its expiry'],
   [2028, 'all lose power while the auditor is starting'],
   [10608, 'a validator is told to stop while its disk fails'],
+  [90456, 'two commands of the authority overtake each other'],
 ] as const)('seed %i: %s', async ([seed]) => {
   expect((await runWholeSchedule(seed)).violations).toEqual([])
 })

@@ -181,14 +181,19 @@ function decide(
   work: (asking: Asking) => Promise<string>,
 ): void {
   const asking = { dir: field.files.dir, limitMs: authorityLimitMs, progress: () => {} }
-  field.certifying
-    .run(member, () => work(asking))
-    .then(progress, (error: unknown) => {
-      if (signal.aborted) return
-      const isBug = !(error instanceof MupibError) || error.code === 'bug'
-      if (isBug) recorder.see({ type: 'bug', node: 'authority', text: String(error) })
-      progress(`the ${what} of ${member} failed: ${(error as Error).message}`)
+  // a command that another one overtook says to repeat it
+  const ask = (): Promise<string> =>
+    work(asking).catch(async (error: unknown) => {
+      if (unlessBug(error).code !== 'already_running' || signal.aborted) throw error
+      await pause(againMs, signal)
+      return ask()
     })
+  field.certifying.run(member, ask).then(progress, (error: unknown) => {
+    if (signal.aborted) return
+    const isBug = !(error instanceof MupibError) || error.code === 'bug'
+    if (isBug) recorder.see({ type: 'bug', node: 'authority', text: String(error) })
+    progress(`the ${what} of ${member} failed: ${(error as Error).message}`)
+  })
 }
 
 export const revoke: Begin<'revoke'> = async (context, { member }) => {
