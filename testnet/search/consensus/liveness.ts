@@ -5,6 +5,8 @@ import type { Scenario } from './scenario.ts'
 
 /** Announcements and fetches pause for up to so long while nothing helps, and give up a silent peer after that. */
 const allowanceMs = 3_000
+/** Records that wait for ever keep the timer of announcements running, so a new one first waits for the pause that has begun. */
+const begunPauseMs = 2_000
 
 /** Validators that may cost a timeout each time they lead. */
 export function faultyLeaders({
@@ -43,7 +45,8 @@ export function boundOf(scenario: Scenario, timeoutsMs: readonly number[]): numb
   let grownMs = Math.max(timing.timeoutMs, Math.min(...timeoutsMs))
   for (; grownMs < 3 * hopMs; grownMs *= 2) learningMs += (faultsTolerated(validators) + 2) * (grownMs + 3 * hopMs)
   const views = faultyInRow(faultyLeaders(scenario), validators) + 2
-  return Math.ceil(learningMs + views * Math.max(grownMs, ...timeoutsMs) + network.redialMs + 12 * hopMs + allowanceMs)
+  const pausesMs = allowanceMs + (scenario.submissions.some(({ tangle }) => tangle) ? begunPauseMs : 0)
+  return Math.ceil(learningMs + views * Math.max(grownMs, ...timeoutsMs) + network.redialMs + 12 * hopMs + pausesMs)
 }
 
 interface Paced {
