@@ -14,7 +14,7 @@ import { Bank } from '../bank/bank.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { identify, openAccount } from '../testing/bank.ts'
-import { payWith, userKey } from '../testing/homes.ts'
+import { keepCopy, payWith, userKey } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
 import { Till } from '../vendor/till.ts'
@@ -91,7 +91,7 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   await wallet.withdraw(10)
   await buy(wallet, 3n)
   await auditor.outbox.settled()
-  await world.restartBank(store => fs.cpSync(store, `${store}.old`, { recursive: true }))
+  await world.restartBank(keepCopy)
   await buy(wallet, 2n, 2n)
   await auditor.outbox.settled()
   expect(earned()).toBe(5n)

@@ -1,4 +1,3 @@
-import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
@@ -11,7 +10,7 @@ import { groupDigest, signPayload, TokenHasher, verifyToken } from '../../proto/
 import { paymentDigest, returnTo } from '../shared/payment.ts'
 import { actorPrefixes } from '../shared/store-keys.ts'
 import { openAccount } from '../testing/bank.ts'
-import { altered, payWith, userKey, writeHome } from '../testing/homes.ts'
+import { altered, keepCopy, payWith, restoreCopy, userKey, writeHome } from '../testing/homes.ts'
 import { Bank } from './bank.ts'
 import { openBankHome } from './home.ts'
 
@@ -150,12 +149,11 @@ describe('after a stop', () => {
     await first.issueFinal({ holder: alice.publicKey, count: 1 })
     await first.close()
     const store = path.join(folder, 'store')
-    fs.cpSync(store, `${store}.old`, { recursive: true })
+    keepCopy(store)
     const second = await open()
     await second.issueFinal({ holder: alice.publicKey, count: 1 })
     await second.close()
-    fs.rmSync(store, { recursive: true })
-    fs.renameSync(`${store}.old`, store)
+    restoreCopy(store)
     await expect(open()).rejects.toMatchObject({ code: 'store_behind' })
     const recovered = await open(true)
     expect((await recovered.issueFinal({ holder: bob.publicKey, count: 1 })).publication).toBe(3)

@@ -11,7 +11,7 @@ import { keyOf } from '../../proto/testing/fixtures.ts'
 import { signPayload } from '../../proto/token.ts'
 import { paymentDigest, returnTo } from '../shared/payment.ts'
 import { decideBlock, openAccount } from '../testing/bank.ts'
-import { payWith, userKey, writeHome } from '../testing/homes.ts'
+import { keepCopy, payWith, restoreCopy, userKey, writeHome } from '../testing/homes.ts'
 import { Bank } from './bank.ts'
 import { openBankHome } from './home.ts'
 
@@ -59,7 +59,7 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
   await openAccount(bank, net, 'vendor', 'shop', 0, shop)
   await bank.close()
   const store = path.join(folder, 'store')
-  fs.cpSync(store, `${store}.old`, { recursive: true })
+  keepCopy(store)
 
   await open()
   const [settled, running] = [agree(), agree()]
@@ -74,8 +74,7 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
   const late = agree()
   expect([balance(alice), balance(bob), balance(shop)]).toEqual([55n, 34n, 21n])
   await bank.close()
-  fs.rmSync(store, { recursive: true })
-  fs.renameSync(`${store}.old`, store)
+  restoreCopy(store)
 
   await expect(open()).rejects.toMatchObject({ code: 'store_behind' })
   await open(true)
@@ -114,14 +113,13 @@ it('redeems and takes back tokens of the lost store, paid for by who had bought 
   await openAccount(bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))
   await openAccount(bank, net, 'user', 'carol', 10, carol)
   await bank.close()
-  fs.cpSync(store, `${store}.old`, { recursive: true })
+  keepCopy(store)
 
   await open()
   const { tokens } = await bank.issueFinal({ holder: carol.publicKey, count: 4 })
   expect(balance(carol)).toBe(6n)
   await bank.close()
-  fs.rmSync(store, { recursive: true })
-  fs.renameSync(`${store}.old`, store)
+  restoreCopy(store)
 
   await expect(open()).rejects.toMatchObject({ code: 'store_behind' })
   await open(true)
@@ -149,7 +147,7 @@ it('lets money of the lost store buy nothing twice, and keeps refunds', async ()
   await openAccount(bank, net, 'user', 'fred', 5, fred)
   const before = await buy(fred, 5)
   await bank.close()
-  fs.cpSync(store, `${store}.old`, { recursive: true })
+  keepCopy(store)
 
   await open()
   await buy(dave, 8)
@@ -159,8 +157,7 @@ it('lets money of the lost store buy nothing twice, and keeps refunds', async ()
   await openAccount(bank, net, 'user', 'erin', 7, erin)
   const [lost] = await Promise.all([buy(erin, 7), buy(fred, 2)])
   await bank.close()
-  fs.rmSync(store, { recursive: true })
-  fs.renameSync(`${store}.old`, store)
+  restoreCopy(store)
   await open(true)
 
   // 14 tokens, although the copy knows of only 10; 5 were refunded and 2 spent

@@ -77,3 +77,12 @@ export function weighNextRefusal(): void {
     count.call(this, user, 1_000_000)
   })
 }
+
+/** Copies the store of a stopped party, for `restoreCopy`. */
+export const keepCopy = (store: string): void => fs.cpSync(store, `${store}.old`, { recursive: true })
+
+/** Puts the old copy in the place of a stopped party's store. */
+export function restoreCopy(store: string): void {
+  fs.rmSync(store, { recursive: true })
+  fs.renameSync(`${store}.old`, store)
+}

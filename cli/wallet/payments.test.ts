@@ -10,6 +10,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
+import { restoreCopy } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld } from '../testing/party-world.ts'
 import type { Withdrawal } from './entries.ts'
 import { backUp, restoreWallet, withWallet } from './operations.ts'
@@ -221,8 +222,7 @@ describe('a wallet whose folder is an old copy', () => {
     await copyStore(store, `${store}.old`, Buffer.from(network, 'hex'))
     await since(wallet)
     await wallet.close()
-    fs.rmSync(store, { recursive: true })
-    fs.renameSync(`${store}.old`, store)
+    restoreCopy(store)
     return world.openWallet(dir)
   }
 

@@ -16,7 +16,7 @@ import { CertificateChecks, certificateToText } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { identify } from '../testing/bank.ts'
-import { userKey } from '../testing/homes.ts'
+import { keepCopy, restoreCopy, userKey } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld, type ScriptedAuditor } from '../testing/party-world.ts'
 import { openWalletHome, renewHome } from './home.ts'
 import { backUp, restoreWallet } from './operations.ts'
@@ -59,13 +59,6 @@ const recoverTo = (wallet: Wallet, state: PaymentState): Promise<Outcome> =>
     },
     { timeout: 10_000 },
   )
-
-const keepCopy = (store: string): void => fs.cpSync(store, `${store}.old`, { recursive: true })
-
-function restoreCopy(store: string): void {
-  fs.rmSync(store, { recursive: true })
-  fs.renameSync(`${store}.old`, store)
-}
 
 describe('withdrawing', () => {
   it('pays from the account, checks what comes, and drops an order that the bank refuses', async () => {
