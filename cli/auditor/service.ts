@@ -11,7 +11,7 @@ import { FieldReader } from '../shared/config.ts'
 import { addMemberRoute } from '../shared/member-routes.ts'
 import { checkDigest, presentedFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
-import { bodyLimits, callerOf, createServer, type ServerOptions } from '../shared/server.ts'
+import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../shared/server.ts'
 import { answerEach, workOfEach } from '../shared/together.ts'
 import type { Auditor } from './auditor.ts'
 import { presentedMaterial } from './findings.ts'
@@ -112,22 +112,21 @@ function addChannelRoutes(server: FastifyInstance, { channels, home }: Auditor):
 }
 
 function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperations): void {
-  const scan = { config: { isScan: true } }
   server.post('/submissions', { bodyLimit: bodyLimits.batch }, request => operations.submit(request.body))
   server.get<ByDigest>('/submissions/:digest', request => operations.settled(checkDigest(request.params.digest)))
   server.get<{ Querystring: { since?: string } }>('/purchases', request =>
     operations.purchases(Number(request.query.since ?? 0)),
   )
   server.get<ByDigest>('/purchases/:digest', request => operations.purchase(request.params.digest))
-  server.get('/trust', scan, () => operations.trust())
+  server.get('/trust', operatorScan, () => operations.trust())
   server.get<ByUser>('/trust/:user/history', request => operations.trustOf(request.params.user))
   server.get<ByUser>('/trust/:user/file', request => operations.trustFile(request.params.user))
-  server.get<OfUser>('/blocks', scan, request => operations.blocks(request.query.user))
-  server.get<OfUser>('/queue', scan, request => operations.queue(request.query.user))
-  server.get('/risk', scan, () => operations.risk())
+  server.get<OfUser>('/blocks', operatorScan, request => operations.blocks(request.query.user))
+  server.get<OfUser>('/queue', operatorScan, request => operations.queue(request.query.user))
+  server.get('/risk', operatorScan, () => operations.risk())
   server.get<ByUser>('/risk/:user', request => operations.riskOf(request.params.user))
-  server.get('/books', scan, () => operations.books())
-  server.get('/audit', scan, () => operations.audit())
+  server.get('/books', operatorScan, () => operations.books())
+  server.get('/audit', operatorScan, () => operations.audit())
   server.get<{ Params: { serial: string }; Querystring: { payload?: string } }>('/proofs/:serial', request =>
     operations.proof(request.params.serial, request.query.payload),
   )

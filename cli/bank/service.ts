@@ -8,7 +8,7 @@ import { decodeStatement, type StatementJson, statementToJson as signedToJson } 
 import { addMemberRoute } from '../shared/member-routes.ts'
 import { returnFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
-import { bodyLimits, callerOf, createServer, type ServerOptions } from '../shared/server.ts'
+import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../shared/server.ts'
 import { partyRoles } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import type { Bank } from './bank.ts'
@@ -38,8 +38,6 @@ const workOf = {
   },
   transfer: (body: unknown): number => (body as { transfers: readonly unknown[] }).transfers.length,
 } as const
-
-const scan = { config: { isScan: true } }
 
 type Format = { format?: 'json' | 'csv' }
 
@@ -174,22 +172,22 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations):
   server.post<{ Body: { certificate: string } }>('/accounts', { schema: openAccount }, request =>
     operations.open(request.body.certificate),
   )
-  server.get('/accounts', { ...scan, schema: accounts }, () => operations.accounts())
+  server.get('/accounts', { ...operatorScan, schema: accounts }, () => operations.accounts())
   server.post<{ Body: { account: string; amount: string; reference: string } }>(
     '/deposits',
     { schema: deposit },
     ({ body }) => operations.deposit(body.account, body.amount, body.reference),
   )
-  server.get('/books', { ...scan, schema: books }, () => operations.books())
+  server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
 }
 
 function addTokenRoutes(server: FastifyInstance, operations: BankOperations): void {
   const { status, publications, tokens, proof, issue, publish } = bankSchemas
   server.get('/status', { config: { access: 'anyone' }, schema: status }, () => operations.status())
-  server.get('/publications', { ...scan, schema: publications }, () => operations.publications())
+  server.get('/publications', { ...operatorScan, schema: publications }, () => operations.publications())
   server.get<{ Params: { number: string }; Querystring: { holder?: string } }>(
     '/publications/:number/tokens',
-    { ...scan, schema: tokens },
+    { ...operatorScan, schema: tokens },
     ({ params, query }) => operations.tokens(Number(params.number), query.holder),
   )
   server.get<{ Params: { number: string } }>('/publications/:number/proof', { schema: proof }, ({ params }) =>

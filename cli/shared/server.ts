@@ -31,6 +31,9 @@ export const bodyLimits = {
   batch: 8 * 1024 * 1024,
 } as const
 
+/** Options of a route for the operator whose cost depends on what is stored. */
+export const operatorScan = { config: { isScan: true } } as const
+
 const statusOf = (error: MupibError): number => {
   switch (error.code) {
     case 'not_found':
