@@ -1,7 +1,7 @@
 // I9: once all faults are over, with a quorum up, a new record is final everywhere within the time of (faulty leaders in a row + 2) views. A view
 // may take the longest timeout that the faults have left a validator with (rule 10). The allowance on top is for what takes time without being anybody's fault.
 import { faultsTolerated } from '../../../proto/chain.ts'
-import type { Scenario } from './scenario.ts'
+import { isTangled, type Scenario } from './scenario.ts'
 
 /** Announcements and fetches pause for up to so long while nothing helps, and give up a silent peer after that. */
 const allowanceMs = 3_000
@@ -45,7 +45,7 @@ export function boundOf(scenario: Scenario, timeoutsMs: readonly number[]): numb
   let grownMs = Math.max(timing.timeoutMs, Math.min(...timeoutsMs))
   for (; grownMs < 3 * hopMs; grownMs *= 2) learningMs += (faultsTolerated(validators) + 2) * (grownMs + 3 * hopMs)
   const views = faultyInRow(faultyLeaders(scenario), validators) + 2
-  const pausesMs = allowanceMs + (scenario.submissions.some(({ tangle }) => tangle) ? begunPauseMs : 0)
+  const pausesMs = allowanceMs + (isTangled(scenario) ? begunPauseMs : 0)
   return Math.ceil(learningMs + views * Math.max(grownMs, ...timeoutsMs) + network.redialMs + 12 * hopMs + pausesMs)
 }
 

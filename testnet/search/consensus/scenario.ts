@@ -69,6 +69,8 @@ export interface Scenario {
   readonly twins?: { readonly of: readonly number[]; readonly sides: readonly (readonly number[])[] }
 }
 
+export const isTangled = ({ submissions }: Scenario): boolean => submissions.some(({ tangle }) => tangle)
+
 /** What a caller may fix; all else follows from the seed. */
 export interface Wish {
   readonly validators?: number | undefined

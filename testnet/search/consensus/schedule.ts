@@ -14,7 +14,7 @@ import { FaultInjector } from './faults.ts'
 import { Links } from './links.ts'
 import { boundOf, HealingTimeouts } from './liveness.ts'
 import { Bank, banks, genesisOf, revocationOf } from './network.ts'
-import type { Scenario } from './scenario.ts'
+import { isTangled, type Scenario } from './scenario.ts'
 import { Validator, viewOf, type World } from './validator.ts'
 import { Words } from './words.ts'
 
@@ -227,7 +227,7 @@ class Schedule implements World {
     if (end === 'time') end = await runToBound()
     if (end === 'done') {
       const recoveryMs = Math.round(this.scheduler.now - now)
-      if (this.#scenario.submissions.some(({ tangle }) => tangle)) await this.#rest(sound, 4 * boundMs)
+      if (isTangled(this.#scenario)) await this.#rest(sound, 4 * boundMs)
       return { recoveryMs, boundMs }
     }
     const where = sound.map(
