@@ -102,7 +102,7 @@ export function readOrders(reply: unknown): ListedOrder[] {
 /**
  * Stores orders that the bank knows and the wallet does not, as open ones. One that the wallet named itself since its
  * last restore shows that the store is an old copy. A recovered one takes the place of an open order that the bank has
- * forgotten and would charge for again. Throws what asking throws.
+ * forgotten and would charge for again; without such an order, it too counts as a sign of an old copy. Throws what asking throws.
  */
 export async function findOrders(
   parties: Counterparties,
