@@ -273,7 +273,7 @@ describe('records', () => {
     const mallory = await net.client('mallory')
     const payments = tokens.map(token => [alter(net.network, token)])
     const answer = mallory.submit(new Hand(net, 'mallory').block('ann', payments))
-    await net.status(0, ({ limitedClients }) => JSON.stringify(limitedClients).includes('signature_checks'))
+    await until(() => JSON.stringify(validator.status().limitedClients).includes('signature_checks'))
     const limited = { client: 'mallory', reason: 'signature_checks', records: 1 }
     expect(validator.status().limitedClients).toEqual([limited])
     const metrics = await (await fetch(`${validator.http}/metrics`)).text()

@@ -308,7 +308,7 @@ describe('records that only a proposal brings', () => {
     const { evil, net } = setting
     const { signed } = new Hand(net, 'mallory-bank').publication(1, 'ann')
     const height = await propose(setting, [signed], sha256Hex(noise(9)))
-    await until(() => setting.honest.every(validator => validator.status().pendingRecords === 1))
+    await net.pending(1, [0, 1, 2])
     evil.tellAll({ type: 'announcement', digests: [signed.digest] })
     await net.reach(height)
     expect((await tipOf(setting)).block.records).toEqual([signed.digest])
@@ -320,7 +320,7 @@ describe('records that only a proposal brings', () => {
     await until(() => evil.gossip.subscribers('publications').length === 3)
     const { signed } = new Hand(net, 'mallory-bank').publication(1, 'ann')
     await propose(setting, [signed], sha256Hex(noise(9)))
-    await until(() => honest.every(validator => validator.status().pendingRecords === 1))
+    await net.pending(1, [0, 1, 2])
     for (let change = 1; change <= 8; change++) {
       const bad = Uint8Array.from(signed.bytes)
       bad[bad.length - 40]! ^= change
@@ -334,13 +334,13 @@ describe('records that only a proposal brings', () => {
     const { decide, evil, net, honest } = setting
     const [record] = recordsOf(net, 1)
     await propose(setting, [record!], sha256Hex(noise(9)))
-    await until(() => honest.every(validator => validator.status().pendingRecords === 1))
+    await net.pending(1, [0, 1, 2])
     const view = Number(honest[0]!.status().view)
     const far = { network: net.network, height: 1_000, view: view - (view % 4) + 103, time: Date.now() }
     const keeper = createBlock({ ...far, parent: record!.digest, parentOutcome: record!.digest }, [record!.digest])
     evil.tellAll(evil.proposal(keeper))
     await decide()
-    for (const index of [0, 1, 2]) await net.status(index, status => status.pendingRecords === 0)
+    await net.pending(0, [0, 1, 2])
   })
 
   it('are no more than a block may hold, and leave with the block, also after a restart', async () => {
@@ -354,9 +354,9 @@ describe('records that only a proposal brings', () => {
     // nobody voted for the block, so a store that starts again does not know it
     await net.stopValidator(0)
     await net.start(0)
-    await net.status(0, status => status.pendingRecords === 0)
+    await net.pending(0, [0])
     await decide()
-    for (const index of [1, 2]) await net.status(index, status => status.pendingRecords === 0)
+    await net.pending(0, [1, 2])
   })
 })
 
@@ -390,7 +390,7 @@ describe('announcements and gossip', () => {
       await new Promise(resolve => setImmediate(resolve))
     }
     await decide()
-    for (const index of [0, 1, 2]) await net.status(index, status => status.pendingRecords === 0)
+    await net.pending(0, [0, 1, 2])
   })
 
   it('that are garbage or falsely signed are not passed on, and cut their sender off', async () => {
@@ -408,7 +408,7 @@ describe('announcements and gossip', () => {
     }
     await until(() => honest.every(validator => !evil.host.isConnected(validator.peerId)))
     await decide()
-    for (const index of [0, 1, 2]) await net.status(index, status => status.pendingRecords === 0)
+    await net.pending(0, [0, 1, 2])
   })
 })
 

@@ -169,7 +169,8 @@ describe('records', () => {
       await bank.submit(new Hand(net, 'bank').publication(1, 'x', used(count)).signed)
     // eight records, eight blocks; a network that proposed without work would decide one every few milliseconds
     expect(Number(net.validator(2).status().height) - before).toBeLessThanOrEqual(10)
-    expect((await net.status(2, status => status.pendingRecords === 1)).state).toBe('voting')
+    await net.pending(1, [2])
+    await net.status(2, status => status.state === 'voting')
   })
 
   it('under one number are evidence against their signer', async () => {

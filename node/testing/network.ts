@@ -22,6 +22,7 @@ import type { LedgerClient } from '../client/types.ts'
 import type { NodeEvent } from '../monitoring/http.ts'
 import { createHost, type Host, type PeerRole } from '../p2p/host.ts'
 import { type RunningValidator, startValidator } from '../validator.ts'
+import { until } from './p2p.ts'
 
 const seedOf = (name: string): Uint8Array => bytesOfHex(sha256Hex(Buffer.from(name)))
 export const keyOf = (name: string): SigningKey => signingKeyFromSeed(seedOf(name))
@@ -177,7 +178,8 @@ export class TestNetwork {
   }
 
   /**
-   * Resolves with a running validator's status once the condition holds. Checks it at each of the validator's events.
+   * Resolves with a running validator's status once the condition holds. Checks it at each of the validator's events,
+   * so it is of no use for what changes without one, such as the mempool.
    */
   async status(
     index: number,
@@ -191,6 +193,11 @@ export class TestNetwork {
     // throws what made the validator fail, if it did
     await Promise.race([validator.ended, setImmediate()])
     throw new Error(`the events of v${index} ended first`)
+  }
+
+  /** Waits until these validators have exactly `count` pending records. */
+  async pending(count: number, indices: readonly number[]): Promise<void> {
+    await until(() => indices.every(index => this.validator(index).status().pendingRecords === count))
   }
 
   /** Waits until every running validator has reached this height. */
