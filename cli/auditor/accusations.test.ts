@@ -23,7 +23,7 @@ import { CertificateChecks, type Identity } from '../shared/identity.ts'
 import { type PresentedPayment, paymentDigest, returnTo } from '../shared/payment.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
-import { admit, identify, openAccount } from '../testing/bank.ts'
+import { admit, decideBlock, identify, openAccount } from '../testing/bank.ts'
 import { forged } from '../testing/evidence.ts'
 import { altered, type PaymentParts, payWith, writeHome } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
@@ -33,6 +33,7 @@ import { Auditor } from './auditor.ts'
 import { openAuditorHome } from './home.ts'
 import { auditorOperations } from './operations.ts'
 import { createAuditorServer } from './service.ts'
+import { TrustStore } from './trust-store.ts'
 
 const w0 = 6
 
@@ -196,6 +197,20 @@ describe('an auditor', () => {
     await auditor.queues.flush()
     const cheat = () => present(user, user.pay(user.tokens)).then(() => auditor.queues.flush())
     expect(await newlyFound(cheat)).toEqual([`double_spending ${user.name} charged`])
+    const steps = vi.spyOn(TrustStore.prototype, 'steps')
+    await findings()
+    expect(steps).toHaveBeenCalledOnce()
+    steps.mockRestore()
+  })
+
+  it('proves one unsigned payment of a block, and only of a few blocks', async () => {
+    const user = await newUser(7)
+    const { ledger, genesis } = world.net
+    const { fingerprint } = genesis.members.find(({ name }) => name === 'auditor-2')!.certificate
+    const unsigned = user.tokens.map(token => forged(user.pay([token], { auditor: 'auditor-2' }), ledger.network))
+    for (const block of [unsigned.slice(0, 3), ...unsigned.slice(3).map(one => [one])])
+      decideBlock(ledger, user.key, block, false, fingerprint)
+    expect(await newlyFound(() => present(user, user.pay(user.tokens)))).toEqual(Array(4).fill('forgery auditor-2'))
   })
 
   it('lists a megabyte or so about one party, and still all about the others', async () => {

@@ -53,11 +53,16 @@ const askMs = 5_000
  * leaves out the findings about a party once it has this many characters of evidence from them.
  */
 const partyLengthMax = 2 ** 20
-/** Earlier payments that one double spending is set against. */
+/** Earlier uses of its tokens that yield evidence for one payment, of each kind. */
 const firstUsesMax = 4
 
-/** Milliseconds that a listing has waited for each auditor. */
-type Waited = Map<string, number>
+/** What one listing has done so far. */
+interface Listing {
+  /** Milliseconds that it has waited for each auditor. */
+  readonly waited: Map<string, number>
+  /** For each user whose history it has read: the signer of each token block. */
+  readonly signers: Map<string, ReadonlyMap<Digest, Digest>>
+}
 
 /** Reads payments from `GET /payloads/DIGEST` and from findings. Throws `bad_input`, `malformed`, `bad_certificate`. */
 function materialOf(value: unknown, network: Digest): Material {
@@ -94,33 +99,33 @@ export class Accusations {
 
   async #list(): Promise<unknown[]> {
     const pieces = new Set<string>()
-    const waited: Waited = new Map()
+    const listing: Listing = { waited: new Map(), signers: new Map() }
     const lengths = new Map<unknown, number>()
     for await (const { id, finding } of this.#findings.kept()) {
       const party = finding.vendor ?? finding.user
       if ((lengths.get(party) ?? 0) > partyLengthMax) continue
-      for (const json of await this.#of(id, finding, waited)) {
+      for (const json of await this.#of(id, finding, listing)) {
         pieces.add(json)
         lengths.set(party, (lengths.get(party) ?? 0) + json.length)
       }
     }
-    for (const name of this.#denied.keys()) if ((waited.get(name) ?? 0) < askMs) this.#denied.delete(name)
+    for (const name of this.#denied.keys()) if ((listing.waited.get(name) ?? 0) < askMs) this.#denied.delete(name)
     return [...pieces].map(json => JSON.parse(json) as unknown)
   }
 
   /** A finding never changes, and neither does the evidence made from it. */
-  async #of(id: Digest, finding: Finding, waited: Waited): Promise<readonly string[]> {
+  async #of(id: Digest, finding: Finding, listing: Listing): Promise<readonly string[]> {
     const key = actorKey(actorPrefixes.accusation, id)
     const row = this.#context.store.database.get(key)
     if (row) return JSON.parse(Buffer.from(row).toString('utf8')) as string[]
-    const { evidence, isComplete } = await this.#make(finding, waited)
+    const { evidence, isComplete } = await this.#make(finding, listing)
     const value = new TextEncoder().encode(toJson(evidence))
     if (isComplete) await this.#context.write([{ operations: [{ type: 'put', key, value }] }])
     return evidence
   }
 
-  async #make(finding: Finding, waited: Waited): Promise<Made> {
-    if (finding.kind === 'invalid_tokens') return this.#ofVerdict(finding, waited)
+  async #make(finding: Finding, listing: Listing): Promise<Made> {
+    if (finding.kind === 'invalid_tokens') return this.#ofVerdict(finding, listing)
     const { network } = this.#context.home
     const { payment, presentation, vendorCertificate } = materialOf(finding.presented, network)
     const accuse = (claim: Claim, ...more: Uint8Array[]): Made => ({
@@ -140,7 +145,7 @@ export class Accusations {
       }
       case 'wrong_auditor': {
         // the vendor sold it twice if the auditor named by the payment has it too
-        const there = await this.#shownBy(payment.auditor, finding.payload, waited)
+        const there = await this.#shownBy(payment.auditor, finding.payload, listing)
         if (!there) return owed
         const claim = { kind: 'double_selling', presentations: [there.presentation, presentation] } as const
         return accuse(claim, there.vendorCertificate)
@@ -149,7 +154,7 @@ export class Accusations {
   }
 
   /** Makes evidence from what a block's certified answer says about one payment. */
-  async #ofVerdict({ payload, user, block, transaction }: Finding, waited: Waited): Promise<Made> {
+  async #ofVerdict({ payload, user, block, transaction }: Finding, listing: Listing): Promise<Made> {
     const { store, home } = this.#context
     const kept = store.payments.presented(payload)
     const answer = store.blockAnswer(String(user), Number(block))?.answer
@@ -157,7 +162,7 @@ export class Accusations {
     const place = Number(transaction)
     const { tokens } = decodeTransactionVerdict(answer.transactionLeaves[place]!)
     const prove = (token: number): VerdictProof => createProof(answer, home.network, { transaction: place, token })
-    const spent = await this.#doubleSpendings({ payload, user: String(user), kept, tokens, prove, waited })
+    const spent = await this.#doubleSpendings({ payload, user: String(user), kept, tokens, prove, listing })
     const { payment } = kept
     const certificates = [kept.certificate]
     const unpublished = firstOfEach(tokens, token => (isBanksFault(token) ? token.bank : undefined)).map(token =>
@@ -177,9 +182,9 @@ export class Accusations {
    */
   async #unsignedUses(tokens: readonly TokenVerdict[]): Promise<Made> {
     const made: Made[] = []
-    for (const place of firstOfEach(tokens, ({ reason, firstUse }) =>
-      reason === 'first_use_unsigned' ? firstUse!.payload : undefined,
-    )) {
+    const unsignedIn = ({ reason, firstUse }: TokenVerdict): Digest | undefined =>
+      reason === 'first_use_unsigned' ? firstUse!.record : undefined
+    for (const place of firstOfEach(tokens, unsignedIn).slice(0, firstUsesMax)) {
       const { record, transaction } = tokens[place]!.firstUse!
       const block = await this.#client.lookUp(record)
       const proof = block && createProof(block.answer, this.#context.home.network, { transaction })
@@ -203,9 +208,9 @@ export class Accusations {
     readonly kept: KeptPayment
     readonly tokens: readonly TokenVerdict[]
     readonly prove: (token: number) => VerdictProof
-    readonly waited: Waited
+    readonly listing: Listing
   }): Promise<Made> {
-    const { payload, user, kept, tokens, prove, waited } = about
+    const { payload, user, kept, tokens, prove, listing } = about
     const evidence: string[] = []
     let isComplete = true
     const spentIn = ({ charged, firstUse }: TokenVerdict): Digest | undefined =>
@@ -214,7 +219,7 @@ export class Accusations {
       const { payload: firstPayload, record } = tokens[token]!.firstUse!
       const first =
         this.#context.store.payments.presented(firstPayload) ??
-        (await this.#shownBy(await this.#auditorOf(user, record), firstPayload, waited))
+        (await this.#shownBy(await this.#auditorOf(user, record, listing), firstPayload, listing))
       if (!first) {
         isComplete = false
         continue
@@ -232,17 +237,17 @@ export class Accusations {
   }
 
   /** Returns the name of the auditor whose token block a record is; undefined for a return. */
-  async #auditorOf(user: string, record: Digest): Promise<string | undefined> {
-    for (const { recordLeaf } of await this.#context.trust.steps(user)) {
-      const verdict = decodeRecordVerdict(recordLeaf)
-      if (verdict.record !== record) continue
-      return this.#context.home.members.ofCertificate(verdict.signer)?.name
+  async #auditorOf(user: string, record: Digest, { signers }: Listing): Promise<string | undefined> {
+    if (!signers.has(user)) {
+      const verdicts = (await this.#context.trust.steps(user)).map(({ recordLeaf }) => decodeRecordVerdict(recordLeaf))
+      signers.set(user, new Map(verdicts.map(verdict => [verdict.record, verdict.signer])))
     }
-    return undefined
+    const signer = signers.get(user)!.get(record)
+    return signer && this.#context.home.members.ofCertificate(signer)?.name
   }
 
   /** Asks another auditor for a payment. One that does not answer is not asked again for this listing. */
-  async #shownBy(name: string | undefined, payload: Digest, waited: Waited): Promise<Material | undefined> {
+  async #shownBy(name: string | undefined, payload: Digest, { waited }: Listing): Promise<Material | undefined> {
     const { home } = this.#context
     if (name === undefined || name === home.name) return undefined
     const before = waited.get(name) ?? 0
