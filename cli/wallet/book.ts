@@ -85,10 +85,10 @@ export class WalletBook {
     return this.#write([...operations, ...[events].flat().flatMap(event => this.#apply(event)), ...more])
   }
 
-  /** Removes an order that the bank refused. */
-  drop(entry: Withdrawal): Promise<void> {
+  /** Removes an order that the bank refused or forgot, in one write with the order that takes its place. */
+  drop(entry: Withdrawal, instead?: Withdrawal): Promise<void> {
     this.#open.delete(entry.number)
-    return this.#write(this.store.dropOrder(entry))
+    return this.note(instead ?? [], [], this.store.dropOrder(entry))
   }
 
   /** Applies an event to tokens that belongs to no entry. */

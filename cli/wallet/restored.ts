@@ -130,8 +130,8 @@ export async function findOrders(
     if (isNewer && !wasRefused) await doubtTokens(book)
     const time = wasRefused ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
     if (time === undefined) continue
-    await book.note({ kind: 'withdrawal', number: book.nextNumber(), time, order, count, publication: undefined })
-    if (forgotten) await book.drop(forgotten)
+    const found = { kind: 'withdrawal', number: book.nextNumber(), time, order, count, publication: undefined } as const
+    await (forgotten ? book.drop(forgotten, found) : book.note(found))
   }
 }
 

@@ -83,7 +83,15 @@ describe('withdrawing', () => {
     })
     await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
     await world.restartBank(restoreCopy, true)
+    // it may die after any write
+    const write = wallet.book.store.write.bind(wallet.book.store)
+    const openAtWrites: number[] = []
+    vi.spyOn(wallet.book.store, 'write').mockImplementation(operations => {
+      openAtWrites.push(wallet.book.openEntries.length)
+      return write(operations)
+    })
     await Promise.all([wallet.recover(), wallet.recover()])
+    expect(openAtWrites).toEqual([1, 0])
     expect([counts(wallet), world.moneyOf(wallet), wallet.book.openEntries]).toEqual([[6, 0, 0], 4n, []])
     expect(await wallet.history()).toMatchObject([{ publication: 2 }, { publication: 1 }])
   })
