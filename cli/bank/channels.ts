@@ -8,6 +8,7 @@ import {
   type ChannelTerms,
   channelDigest,
   channelEscrow,
+  encodeTerms,
   signChannel,
   verifyChannel,
 } from '../../proto/channel/terms.ts'
@@ -74,7 +75,7 @@ export class Channels implements ChannelOwner {
   /**
    * Puts the client's money into escrow, signs, and has the channel opened. Resolves once the ledger has opened it.
    * Repeating the request returns the same answer. Throws `bad_input`, `channel_terms`, `bad_signature`, `too_late`,
-   * `no_account`, `wrong_role`, `blocked` (reputation), `insufficient_funds`, and the ledger's refusal.
+   * `no_account`, `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, and the ledger's refusal.
    */
   async open(request: OpeningRequest): Promise<ChannelShown> {
     const channel = channelDigest(request.terms)
@@ -102,6 +103,8 @@ export class Channels implements ChannelOwner {
     await this.#checkParty(terms.client, 'client')
     await this.#checkParty(terms.vendor, 'vendor')
     await this.#context.checkUnpledged(toHex(terms.client), channelEscrow(terms))
+    // whatever happens next, the bank has to submit a record in its own name: the opening, or a settlement
+    this.#context.shares.take(toHex(terms.client), encodeTerms(terms).length)
     const signatures = { ...request.signatures, bank: signChannel(channel, 'bank', home.key) }
     const file = signedFile(channel, terms, signatures, terms.openBy)
     const draft = this.#context.draft()

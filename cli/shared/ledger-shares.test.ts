@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { createAmount } from '../../proto/money.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { signPayload } from '../../proto/token.ts'
@@ -62,7 +63,12 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
     await bank.openChannel(channel)
     await bank.channels.close(channel.channel, channel.joint(0), toHex(client.publicKey))
   }
-  expect(await asOftenAsPossible(openAndClose)).toEqual(['rate_limited', 2])
+  expect(await asOftenAsPossible(openAndClose)).toEqual(['rate_limited', 1])
+  // an opening with money in escrow would go to the ledger in the end, at the bank's cost
+  await bank.deposit(toHex(client.publicKey), createAmount(10n), 'more')
+  const { openChannels } = await bank.books()
+  await expect(openAndClose()).rejects.toMatchObject({ code: 'rate_limited' })
+  expect((await bank.books()).openChannels).toEqual(openChannels)
 })
 
 it('nobody uses up what an auditor may add to the ledger in a day', async () => {
