@@ -12,6 +12,7 @@ import type { SignedRecord, TokenBlock } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { checkAgainstLedger } from '../shared/sequence.ts'
+import { timerMsUntil } from '../shared/timers.ts'
 import { TurnOfEach } from '../shared/turn.ts'
 import type { Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
@@ -26,8 +27,6 @@ import { newQueue, type QueueState, recordOf, restoreUser, type User } from './u
 
 /** Users whose sequence is compared with the ledger at once. */
 const checkedAtOnce = 256
-/** The longest time that a timer accepts. */
-const timerMsMax = 2 ** 31 - 1
 
 /** What queues need from the other parts. */
 export interface QueueParts {
@@ -352,7 +351,7 @@ export class Queues {
       if (facts.payBy >= this.#flushAt) continue
       this.#flushAt = facts.payBy
       clearTimeout(this.#timer)
-      this.#timer = setTimeout(() => this.#flushDue(), Math.min(timerMsMax, Math.max(0, facts.payBy - Date.now())))
+      this.#timer = setTimeout(() => this.#flushDue(), timerMsUntil(facts.payBy))
       this.#timer.unref()
     }
   }

@@ -1,7 +1,10 @@
 // Timers for times that may be far away, and waits that end after a while.
 
-/** The longest wait of one timer, in milliseconds. Node's own accept at most 2^31 - 1. */
-const timerMsMax = 86_400_000
+/**
+ * The longest wait of one timer, in milliseconds. Timers do not notice if the clock is corrected or the machine has
+ * slept, so whoever waits for a time has to look at the clock now and then.
+ */
+const timerMsMax = 2_000
 
 /**
  * Returns how long a timer should wait for a time (in milliseconds since 1970). If the time is far away, wait again
