@@ -413,7 +413,6 @@ describe('a vendor', () => {
   it('checks the locks that wait before it ends a channel, whatever ends it (CV5, CV8, CV9)', () => {
     const ends = [
       { type: 'end' },
-      { type: 'time', now: testExpiry },
       { type: 'payments', payments: payments(4).made.slice(4), now: testExpiry },
       { type: 'ledger', state: 'closing', index: 1 },
       { type: 'ledger', state: 'closing', index: 3 },
@@ -474,7 +473,6 @@ describe('a vendor', () => {
   it('claims what it holds shortly before expiry, and takes nothing more (CV8)', () => {
     const { pair, made } = payments(3)
     take(pair, made[1]!, made[2]!)
-    expect(pair.tellVendor({ type: 'time', now: testExpiry - 20_000 })).toEqual([])
     const late = pair.tellVendor({ type: 'payments', payments: [made[3]!], now: testExpiry - 9_000 })
     expect(types(late)).toEqual(['persist', 'claim', 'send'])
     expect(pair.claim()).toMatchObject({ form: 'vendor', index: 2 })

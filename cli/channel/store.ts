@@ -16,6 +16,7 @@ import {
 import { type ChannelTerms, encodeTerms, readTerms } from '../../proto/channel/terms.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
+import type { CertificateFacts } from '../../proto/records.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
 import type { PartyHome } from '../shared/actor-home.ts'
@@ -154,6 +155,18 @@ export class ChannelStore {
     const key = actorKey(actorPrefixes.channelTold, Buffer.from(by))
     // not synced: after a crash it is reported again, which changes nothing
     return this.database.write([put(key, new Writer(8).u64(height).finish())], { sync: false })
+  }
+
+  /** Returns the fingerprint of a client's certificate. */
+  certificateOf(client: Uint8Array): Digest | undefined {
+    const value = this.database.get(actorKey(actorPrefixes.channelClient, client))
+    return value && toHex(value)
+  }
+
+  async putCertificate({ publicKey, fingerprint }: CertificateFacts): Promise<void> {
+    if (this.certificateOf(publicKey) === fingerprint) return
+    const key = actorKey(actorPrefixes.channelClient, publicKey)
+    await this.database.write([put(key, bytesOfHex(fingerprint))], { sync: true })
   }
 
   misconduct(channel: Digest): Misconduct | undefined {

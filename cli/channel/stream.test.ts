@@ -350,6 +350,17 @@ describe('a channel over streams', () => {
     expect(world.claims.vendor).toHaveLength(1)
   })
 
+  it('serves no channel of a key that the vendor no longer has, because it could not claim it', async () => {
+    const world = await ready()
+    await world.pay(2)
+    await world.crashVendor()
+    Object.assign(world.options, { key: clientKey })
+    await world.startVendor()
+    world.client.pay(noItem).catch(() => {})
+    await expect.poll(() => world.faults, { timeout: 10_000 }).toEqual(['unknown_channel'])
+    expect(world.served).toHaveLength(2)
+  })
+
   it('begins each stream with hello, also if a payment was being written when it came', async () => {
     const world = await ready()
     await world.pay(2)
@@ -425,7 +436,7 @@ describe('a channel over streams', () => {
     await world.crashVendor()
     expect(await world.client.closeAlone()).toMatchObject({ form: 'client', index: 7 })
     await world.startVendor()
-    await world.vendor.time(world.terms.expiry - 1_000)
+    await world.vendor.end(world.channel)
     const claim = world.claims.vendor.at(-1)!
     expect(claim).toMatchObject({ form: 'vendor', index: 7 })
     expect(claim.form === 'vendor' && checkClaim(world.terms, claim.index, claim.value)).toBe(true)

@@ -85,8 +85,6 @@ export type VendorEvent =
   /** A unit was delivered. */
   | { readonly type: 'delivered'; readonly index: number; readonly content: Uint8Array }
   | { readonly type: 'close'; readonly release: Release; readonly signature: Uint8Array }
-  /** Block time, as far as the vendor knows. */
-  | { readonly type: 'time'; readonly now: number }
   /** The vendor wants to end the channel. */
   | { readonly type: 'end' }
   /** What the ledger certified about the channel. */
@@ -141,8 +139,6 @@ export function stepVendor(context: VendorContext, state: VendorState, event: Ve
       )
     case 'close':
       return close(context, state, event.release, event.signature)
-    case 'time':
-      return state.phase === 'open' && isExpired(context, event.now) ? end(context, state) : still(state)
     case 'end':
       return state.phase === 'open' ? end(context, state) : still(state)
     case 'ledger':

@@ -62,7 +62,7 @@ async function storedState(store: ChannelStore, channel: Digest): Promise<Vendor
 
 interface Input {
   readonly link: Link | undefined
-  readonly message: ClientMessage | Extract<VendorEvent, { type: 'locks_due' | 'time' | 'end' | 'ledger' }>
+  readonly message: ClientMessage | Extract<VendorEvent, { type: 'locks_due' | 'end' | 'ledger' }>
 }
 
 /** One channel of a vendor. */
@@ -124,7 +124,7 @@ class VendorChannel {
 
   push(input: Input): Promise<void> {
     const { type } = input.message
-    return this.#turns.push(input, type === 'ledger' || type === 'time' || type === 'end')
+    return this.#turns.push(input, type === 'ledger' || type === 'end')
   }
 
   async stop(): Promise<void> {
@@ -320,12 +320,6 @@ export class ChannelVendor {
     await known?.stop()
   }
 
-  /** Passes the time of a new block to every channel. */
-  async time(now: number): Promise<void> {
-    const channels = await Promise.all(this.#channels.values())
-    await Promise.all(channels.map(channel => channel.push({ link: undefined, message: { type: 'time', now } })))
-  }
-
   async stop(): Promise<void> {
     await this.#server?.stop()
     for (const channel of this.#channels.values()) await (await channel).stop()
@@ -349,7 +343,9 @@ export class ChannelVendor {
       state.isGreeted = true
       const client = publicKeyFromPeerId(link.peerId)
       const terms = this.#options.store.channel(message.channel)?.terms
-      const isClient = !!terms && !!client && bytesEqual(client, terms.client)
+      // only the key in the terms can claim what is paid, and the vendor may have a new one
+      const isOwn = !!terms && bytesEqual(terms.vendor, this.#options.key.publicKey)
+      const isClient = isOwn && !!client && bytesEqual(client, terms.client)
       const certified = this.#options.stateOf(message.channel)
       if (!isClient || !isLive(certified)) {
         const reason = !isClient ? 'unknown_channel' : certified === 'settled' ? 'closed' : 'not_open'

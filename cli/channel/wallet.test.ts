@@ -20,7 +20,7 @@ import { identityOf } from '../shared/actor-home.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
 import { atMost } from '../shared/timers.ts'
-import { identify, openAccount } from '../testing/bank.ts'
+import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
 import { openVendorHome } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
@@ -36,6 +36,7 @@ import { WalletChannels } from './wallet-channels.ts'
 const worlds: PartyWorld[] = []
 afterEach(async () => {
   vi.restoreAllMocks()
+  vi.useRealTimers()
   for (const world of worlds.splice(0)) await world.close()
 })
 
@@ -100,7 +101,7 @@ class Pair {
 
 /** Drafts channels of alice that the kiosk may accept. Each is offered when its function is called. */
 async function offering(pair: Pair): Promise<(openWithinMs?: number) => Promise<() => Promise<Uint8Array>>> {
-  const { key, network, members } = openWalletHome(pair.dir)
+  const { key, certificate, network, members } = openWalletHome(pair.dir)
   const vendor = (await identify(pair.world.net, 'vendor', 'kiosk')).key.publicKey
   const store = new ChannelStore(createMemoryDatabase())
   const now = Date.now()
@@ -110,7 +111,7 @@ async function offering(pair: Pair): Promise<(openWithinMs?: number) => Promise<
     const options = { network, bank, vendor, suite: 'schnorr', unit: 2n, paymentsMax: 10, ...times } as const
     const place = { name: 'kiosk', url: '' }
     const { channel, terms } = await draftChannel(store, options, key.publicKey, place)
-    return () => pair.till.channels!.accept(key.publicKey, terms, signChannel(channel, 'client', key))
+    return () => pair.till.channels!.accept(certificate.facts, terms, signChannel(channel, 'client', key))
   }
 }
 
@@ -241,6 +242,35 @@ describe('a channel of a wallet', () => {
     await expect.poll(() => pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n })
     await expect(pair.pay(1)).rejects.toMatchObject({ code: 'already_settled' })
     expect(await closeChannel(pair.whose, channel, { alone: false, wait: false })).toMatchObject({ by: 'vendor' })
+  })
+
+  it('is claimed before its expiry although the clock was far behind at first', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    await pair.pay(8)
+    const show = () => pair.till.channels!.show(channel)
+    vi.useFakeTimers({ toFake: ['Date'], now: (await show()).expiry - 9_000, shouldAdvanceTime: true })
+    await expect.poll(show, { timeout: 10_000 }).toMatchObject({ paid: 16n })
+  })
+
+  it("is claimed before the vendor's certificate expires", async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    await pair.pay(8)
+    Object.assign(pair.till.till.home.certificate.facts, { notAfter: Date.now() + 9_000 })
+    await expect.poll(() => pair.till.channels!.show(channel), { timeout: 10_000 }).toMatchObject({ paid: 16n })
+    await expect(pair.open(100)).rejects.toMatchObject({ code: 'channel_terms' })
+  })
+
+  it.each(['client', 'vendor'])('is served no more once its %s is revoked, also after a restart', async party => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    await pair.pay(8)
+    await pair.restartTill()
+    revoke(pair.world.net, (party === 'client' ? openWalletHome(pair.dir) : pair.till.till.home).fingerprint)
+    await expect
+      .poll(() => pair.till.channels!.show(channel), { timeout: 10_000 })
+      .toMatchObject({ here: { phase: 'closed', held: 8 } })
   })
 
   it('is ended by the client alone if the vendor is gone, once its window is over', async () => {
