@@ -273,6 +273,26 @@ describe('a channel of a wallet', () => {
       .toMatchObject({ here: { phase: 'closed', held: 8 } })
   })
 
+  it('is served no more by a vendor that missed its revocation, and is claimed under its next key', async () => {
+    const pair = await Pair.start()
+    const { world } = pair
+    const channel = await pair.open(100)
+    await pair.pay(8)
+    await pair.till.stop()
+    const { fingerprint, dir } = pair.till.till.home
+    revoke(world.net, fingerprint)
+    await vi.waitUntil(() => world.bank.home.members.isDead(fingerprint))
+    await pair.restartTill()
+    await expect
+      .poll(async () => (await pair.till.channels!.show(channel)).here.phase, { timeout: 10_000 })
+      .toBe('closed')
+    await pair.till.stop()
+    await writePartyHome(world.net, 'vendor', 'heir', { channels: channelTerms })
+    fs.renameSync(path.join(dir, 'channels'), path.join(dir, '../heir/channels'))
+    await world.till('heir', { channels: channelTerms })
+    await expect.poll(() => world.bank.channels.show(channel).status).toMatchObject({ by: 'vendor', index: 8 })
+  })
+
   it('is ended by the client alone if the vendor is gone, once its window is over', async () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)

@@ -52,8 +52,8 @@ export async function writePartyHome(
   const folder = path.join(net.dir, `${role}s`, name)
   fs.mkdirSync(folder, { recursive: true })
   writeKeyFile(path.join(folder, 'key.json'), seedOfName(`user ${name}`))
-  const { certificate } = await identify(net, role, name)
-  fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
+  const pem = path.join(folder, 'certificate.pem')
+  if (!fs.existsSync(pem)) fs.writeFileSync(pem, certificateToPem((await identify(net, role, name)).certificate))
   const files = { genesis: '../../genesis.json', key: 'key.json', certificate: 'certificate.pem', store: 'store' }
   const service = { http: { host: '127.0.0.1', port: 0 }, runFile: 'run.json' }
   const config = {
