@@ -62,6 +62,16 @@ describe('news of members', () => {
     expect(begun[1]! - begun[0]!).toBeGreaterThan(1_450)
   })
 
+  it("has a till notice a start of its bank although the bank's clock was ahead at the one before", async () => {
+    await world.scriptedAuditor()
+    const { till, stop } = await world.till('kiosk')
+    await vi.waitUntil(() => till.store.lossOf('bank') === world.bank.startedAt)
+    await till.store.putLoss('bank', Date.now() + 60_000)
+    await stop()
+    const again = await world.till('kiosk')
+    await vi.waitUntil(() => again.till.store.lossOf('bank') === world.bank.startedAt, 5_000)
+  })
+
   it('ends sales on which an auditor can rule no more', async () => {
     const { genesis, ledger } = world.net
     const auditor = await world.scriptedAuditor()

@@ -119,7 +119,7 @@ export class MemberNews {
   /** A loss has the whole history read. A source can claim one with every reply, so it rests afterwards. */
   async #hearLoss(name: string, recoveredAt: unknown): Promise<void> {
     const losses = this.#options.losses!
-    if (!Number.isSafeInteger(recoveredAt) || Number(recoveredAt) <= losses.of(name))
+    if (!Number.isSafeInteger(recoveredAt) || Number(recoveredAt) <= 0 || recoveredAt === losses.of(name))
       throw new MupibError('malformed', `${name} tells of a loss that is no news`)
     const begun = performance.now()
     await losses.heard(name, Number(recoveredAt)).finally(() => {

@@ -40,7 +40,8 @@ export function addMemberRoute(server: FastifyInstance, book: MemberBook, recove
     '/members',
     { config: { access: ['user', 'vendor', 'bank', 'auditor'] }, schema },
     async ({ query }, reply) => {
-      const hasLoss = query.recoveredAt !== undefined && recoveredAt > Number(query.recoveredAt)
+      // also an earlier time is news, since a clock may have been wrong
+      const hasLoss = query.recoveredAt !== undefined && recoveredAt > 0 && recoveredAt !== Number(query.recoveredAt)
       const hasNews = hasLoss || authorityKinds.some(kind => book.head(kind).number > Number(query[kind]))
       if (query.wait === '1' && !hasNews)
         await new Promise<void>(resolve => {
