@@ -84,7 +84,10 @@ export class Channels implements ChannelOwner {
       throw new MupibError(file.refusal, `channel ${channel} never opened: ${file.refusal}`, {
         hint: 'the money went back: agree on another channel',
       })
-    if (!file.status) await this.#open(file, toHex(file.terms.client))
+    const client = toHex(file.terms.client)
+    // whatever comes of it, the bank may have to submit a record in its own name: the opening again, or a settlement
+    const countOwn = (): void => this.#context.shares.count(client, encodeTerms(file.terms).length)
+    if (!file.status) await this.#open(file, client).finally(countOwn)
     return this.book.show(channel)
   }
 
@@ -103,8 +106,7 @@ export class Channels implements ChannelOwner {
     await this.#checkParty(terms.client, 'client')
     await this.#checkParty(terms.vendor, 'vendor')
     await this.#context.checkUnpledged(toHex(terms.client), channelEscrow(terms))
-    // whatever happens next, the bank has to submit a record in its own name: the opening, or a settlement
-    this.#context.shares.take(toHex(terms.client), encodeTerms(terms).length)
+    this.#context.shares.check(toHex(terms.client))
     const signatures = { ...request.signatures, bank: signChannel(channel, 'bank', home.key) }
     const file = signedFile(channel, terms, signatures, terms.openBy)
     const draft = this.#context.draft()
