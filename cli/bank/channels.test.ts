@@ -478,6 +478,20 @@ describe('a channel that nobody closes', () => {
   })
 })
 
+describe('a claim that is too late', () => {
+  it('is submitted once, however often its vendor repeats it', async () => {
+    const party = await agree({ windowMs: 60_000, openBy: Date.now() + 3_600_000, expiry: Date.now() + 7_200_000 })
+    await bank.openChannel(party)
+    await bank.channels.close(party.channel, party.byClient(1))
+    net.ledger.passTo(bank.channels.show(party.channel).status!.windowEnd + 1)
+    const submit = vi.spyOn(bank.channels, 'submit')
+    for (let times = 0; times < 3; times++)
+      await expect(bank.channels.close(party.channel, party.byVendor(4))).rejects.toMatchObject({ code: 'too_late' })
+    expect(submit).toHaveBeenCalledOnce()
+    submit.mockRestore()
+  })
+})
+
 describe('an opening in the bank’s name that its store does not know', () => {
   it('stops it: the store is an old copy, or the key was stolen', async () => {
     const { terms, signatures } = await agree({ openBy: Date.now() + 3_600_000 })

@@ -2,6 +2,7 @@
 // tell them about their channels. The owner of the book decides what follows for its money. Rules BE2 to BE4 are in
 // rules.ts.
 
+import { LRUCache } from 'lru-cache'
 import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../../node/client/types.ts'
 import { claimRefusal, proofRefusal } from '../../../node/ledger/channels.ts'
 import type { WriteOp } from '../../../node/storage/database.ts'
@@ -85,6 +86,8 @@ export class ChannelBook {
   readonly #news: ChannelNews
   readonly #closing = new AbortController()
   readonly #waiting = new Map<Digest, Set<() => void>>()
+  /** Channels and forms of claims for which the ledger has said that it is too late, which it then stays. */
+  readonly #late = new LRUCache<string, 'too_late'>({ max: 4_096 })
   #reaching: { readonly height: number; readonly resolve: () => void }[] = []
   /** Height up to which everything is on disk. */
   #height: number
@@ -178,10 +181,13 @@ export class ChannelBook {
       throw new MupibError('not_found', `the ledger has opened no channel ${channel}, as far as is known here`)
     // only the ledger can say whether a claim is late, because outages extend deadlines
     const time = claim.form === 'settle' ? Date.now() : 0
-    const refusal = claimRefusal({ terms, status }, claim, time) ?? proofRefusal({ channel, terms }, claim)
+    const name = `${channel}/${claim.form}`
+    const refusal =
+      claimRefusal({ terms, status }, claim, time) ?? this.#late.get(name) ?? proofRefusal({ channel, terms }, claim)
     if (refusal) throw refusedError(channel, refusal)
     const { answer, verdict, height } = await this.submit({ channel, content: claim }, caller)
     if (verdict.refusal === undefined) return answer
+    if (verdict.refusal === 'too_late') this.#late.set(name, verdict.refusal)
     // whoever asks about the channel afterwards learns the reason
     await this.#followedTo(height)
     throw refusedError(channel, verdict.refusal)
