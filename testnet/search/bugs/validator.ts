@@ -129,6 +129,11 @@ export const validatorBugs: readonly PlantedBug[] = [
     change('node/mempool/mempool.ts', 'if (held) held.isWithheld = false', 'if (held && !BUG) held.isWithheld = false'),
   ),
   bug(
+    'checksum-ignored',
+    'a value whose checksum is wrong is read as if it were sound',
+    change('node/storage/database.ts', '=== expected ? payload', '=== expected || BUG ? payload'),
+  ),
+  bug(
     'submission-not-repeated',
     'a client sends a record once, and waits however long the answer takes',
     change('node/client/submission.ts', 'if (now < this.#repeatAt) return', 'if (now < this.#repeatAt || BUG) return'),

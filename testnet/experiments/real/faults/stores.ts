@@ -1,9 +1,12 @@
 // Faults of disks and stores: power loss, damage to files, no space, input and output that fail, stores that are old or gone.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import type { ShownBlock } from '../../../../node/monitoring/http.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import type { Seen } from '../../history.ts'
 import { disksMissing } from '../disks.ts'
+import type { Field } from '../field.ts'
 import { bringBack } from '../healing.ts'
 import { type Damage, flipBit as flipOneBit, tearTail, typesIn } from '../store-files.ts'
 import { readStore } from '../stores.ts'
@@ -108,9 +111,32 @@ function note({ recorder }: FaultContext, node: string, { file, text }: Damage, 
   recorder.see({ type: 'damage', node, file, found, text: `${text}: ${how}` })
 }
 
-/** A validator started over a damaged store: it has come upon the damage since, or a check of the store says whether there is any. */
+/** Blocks that a damaged validator is asked for, from the newest down. */
+const comparedMax = 256
+
+/** Returns the height of a block that a validator shows otherwise than another does. Ends at the first error. */
+async function servedWrongly(field: Field, name: string): Promise<number | undefined> {
+  const witness = field.validators.find(other => other !== name && field.isRunning(other) && !field.isPaused(other))
+  if (witness === undefined) return undefined
+  const statuses = await Promise.all([name, witness].map(at => field.status(at)))
+  const tip = Math.min(...statuses.map(status => status?.height ?? 0))
+  for (let height = tip; height > Math.max(0, tip - comparedMax); height--) {
+    const [own, other] = await Promise.all([name, witness].map(at => field.get<ShownBlock>(at, `/blocks/${height}`)))
+    if (!own || !other) return undefined
+    // each has a proof of its own
+    if (!isDeepStrictEqual({ ...own, finality: '' }, { ...other, finality: '' })) return height
+  }
+  return undefined
+}
+
+/**
+ * A validator started over a damaged store: it shows something false, it has come upon the damage, or a check of the
+ * store says whether there is any.
+ */
 async function findOut(context: FaultContext, name: string, damage: Damage): Promise<void> {
   const { field, recorder } = context
+  const wrong = await servedWrongly(field, name)
+  if (wrong !== undefined) note(context, name, damage, 'served', `block ${wrong} differs`)
   const problem = field.problem(name)
   if (problem !== undefined) {
     note(context, name, damage, 'on read', problem)
