@@ -244,6 +244,8 @@ const load = z
     returns: share.default(0),
     /** Share of the honest payments that an auditor puts into its own blocks although they name another one. */
     thefts: share.default(0),
+    /** Share of the honest purchases at a vendor that signs a refusal, and presents the payment all the same. */
+    swindles: share.default(0),
     /** Token blocks per second of clients that speak to the ledger directly, as witnesses of what it does; 0 for none. */
     probes: z.number().min(0).max(100).default(4),
     /** Left out, there are none. */

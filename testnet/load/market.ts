@@ -7,16 +7,15 @@ import { identityOf } from '../../cli/shared/actor-home.ts'
 import { statOf } from '../../cli/shared/files.ts'
 import { ownService, signedCall } from '../../cli/shared/http.ts'
 import { CertificateChecks, certificateToText } from '../../cli/shared/identity.ts'
-import { type PresentedPayment, userPaymentToJson } from '../../cli/shared/payment.ts'
+import { type PresentedPayment, paymentDigest, type UserPayment, userPaymentToJson } from '../../cli/shared/payment.ts'
 import { serviceNamed } from '../../cli/shared/services.ts'
-import { openVendorHome } from '../../cli/vendor/home.ts'
+import { openVendorHome, type VendorHome } from '../../cli/vendor/home.ts'
 import { openWalletHome } from '../../cli/wallet/home.ts'
 import { createWallet } from '../../cli/wallet/operations.ts'
 import type { WalletHome } from '../../cli/wallet/wallet.ts'
 import { readGenesis } from '../../node/config.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { assert } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
 import { type Presentation, signStatement, statementToJson } from '../../proto/statements.ts'
 import { bankOperator } from '../network/accounts.ts'
 import type { Actor, NetworkFiles } from '../network/folders.ts'
@@ -83,26 +82,28 @@ export async function openUser(
 }
 
 /** Double selling: presents a payment again, in the vendor's name and under a new signature. */
-export async function sellAgain(
-  { certificate, servicesFile }: WalletHome,
-  payment: PresentedPayment,
-  payload: Digest,
-): Promise<void> {
-  const { auditor, details } = payment
-  const home = openVendorHome(path.join(path.dirname(servicesFile), 'vendors', details.vendor))
+export function sellAgain({ certificate, servicesFile }: WalletHome, payment: PresentedPayment): Promise<void> {
+  const home = openVendorHome(path.join(path.dirname(servicesFile), 'vendors', payment.details.vendor))
+  return present(home, { certificate: certificate.der, payment })
+}
+
+/** Presents a payment to its auditor, without a till. */
+export async function present(home: VendorHome, given: UserPayment): Promise<void> {
+  const { payment } = given
+  const { auditor } = payment
   const presentation: Presentation = {
     kind: 'presentation',
     network: home.network,
     signer: home.fingerprint,
-    payload,
+    payload: paymentDigest(home.network, payment),
     time: Date.now(),
     auditor,
     holderSignature: payment.signature,
   }
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots) }
   const body = {
-    ...userPaymentToJson({ certificate: certificate.der, payment }),
+    ...userPaymentToJson(given),
     presentation: statementToJson(signStatement(presentation, home.key)),
   }
-  await signedCall(caller, serviceNamed(servicesFile, auditor, 'auditor'), 'POST', '/payments', body)
+  await signedCall(caller, serviceNamed(home.servicesFile, auditor, 'auditor'), 'POST', '/payments', body)
 }

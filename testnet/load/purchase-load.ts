@@ -8,6 +8,7 @@ import type { Market } from './market.ts'
 import { type PlanOptions, type PurchaseRates, planOfNewUser, plansOf } from './purchase-plans.ts'
 import { type Customer, shop } from './shop.ts'
 import type { Outcome, Shopper } from './shopper.ts'
+import { Swindler } from './swindler.ts'
 import { type TheftRates, Thief } from './thief.ts'
 import { WalletShopper } from './wallet-shopper.ts'
 
@@ -18,6 +19,8 @@ export interface PurchaseLoadOptions extends Pick<PlanOptions, 'vendors' | 'newc
 interface LoadRates extends PurchaseRates, TheftRates {
   /** How long a payment may be presented, in milliseconds. */
   readonly deadline: number
+  /** Share of the honest purchases that are made at a swindler. */
+  readonly swindles: number
 }
 
 /** Payments that one user may have in flight. */
@@ -47,6 +50,7 @@ export class PurchaseLoad {
   readonly #shopping: Promise<void>[] = []
   readonly #ending = new AbortController()
   #thief: Thief | undefined
+  #swindler: Swindler | undefined
 
   private constructor(market: Market, rates: LoadRates, options: PurchaseLoadOptions) {
     this.#market = market
@@ -60,6 +64,7 @@ export class PurchaseLoad {
     const load = new PurchaseLoad(market, rates, options)
     load.#customers.push(...(await openCustomers(market, plansOf(rates, load.#options), rates.deadline)))
     if (rates.thefts > 0) load.#thief = await Thief.open(market.files, rates, options.seed)
+    if (rates.swindles > 0) load.#swindler = await Swindler.open(market.files, options.seed)
     return load
   }
 
@@ -73,7 +78,14 @@ export class PurchaseLoad {
 
   /** Begins the purchases. */
   start(): void {
-    this.#shop([...this.#customers])
+    const lured = ({ shopper, purchases }: Customer): Customer => ({
+      shopper,
+      purchases:
+        shopper instanceof WalletShopper && this.#swindler
+          ? this.#swindler.lure(purchases, this.#rates.swindles)
+          : purchases,
+    })
+    this.#shop(this.#customers.map(lured))
     this.#thief?.rob(this.honest)
   }
 
@@ -122,6 +134,7 @@ export class PurchaseLoad {
     this.#ending.abort()
     await this.#thief?.close()
     await closeAll(this.#customers)
+    await this.#swindler?.close()
     await Promise.allSettled(this.#shopping)
   }
 }

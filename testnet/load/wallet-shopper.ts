@@ -1,7 +1,7 @@
 // An honest user with a real wallet. Only the vendor may cheat in its purchases.
 
 import { atMost } from '../../cli/shared/timers.ts'
-import type { Entry, PaymentEntry } from '../../cli/wallet/entries.ts'
+import { type Entry, isOpenEntry, type PaymentEntry } from '../../cli/wallet/entries.ts'
 import { type Outcome, Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
@@ -19,8 +19,11 @@ import {
 } from './shopper.ts'
 import type { Purchase } from './trace/trace.ts'
 
-/** `claim`: the auditor has approved the payment, but the vendor has not sent its receipt. */
-const isOpen = ({ state }: PaymentEntry): boolean => state === 'open' || state === 'claim'
+/** The auditor has approved a payment whose vendor signed a refusal. It stays in the wallet as a claim. */
+const isSwindled = (entry: Entry): boolean =>
+  entry.kind === 'payment' && entry.state === 'claim' && entry.receipt !== undefined
+
+const isOpen = (entry: PaymentEntry): boolean => isOpenEntry(entry) && !isSwindled(entry)
 
 /** A bank takes one return of a user at a time, so on slow links more would outlast a run. */
 const openReturnsMax = 4
@@ -67,10 +70,12 @@ export class WalletShopper extends Shopper {
     const { deadlineMs } = this.options
     const start = performance.now()
     const { entry, problem } = await this.wallet.pay({ vendor, item, price, deadlineMs })
-    const refusal = problem && refusalIn(problem)
-    const { state, digest, authorization, payment } = refusal === undefined ? await this.#lastWordOn(entry) : entry
+    const refused = problem && refusalIn(problem)
+    const last = refused === undefined ? await this.#lastWordOn(entry) : entry
+    const { state, digest, authorization, payment } = last
+    const refusal = isSwindled(last) ? 'swindled' : refused
     const latencyMs = performance.now() - start
-    if (behaviour === 'replay' && state === 'delivered') await sellAgain(this.home, payment, digest).catch(unlessBug)
+    if (behaviour === 'replay' && state === 'delivered') await sellAgain(this.home, payment).catch(unlessBug)
     const isDeclined = state === 'declined' || refusal !== undefined
     return {
       payment: digest,
@@ -144,7 +149,8 @@ export class WalletShopper extends Shopper {
 
   /** Describes what is open in its wallet, and why. */
   unfinished(): string[] {
-    return this.wallet.book.openEntries.map(({ kind, number }) => {
+    const open = this.wallet.book.openEntries.filter(entry => !isSwindled(entry))
+    return open.map(({ kind, number }) => {
       const problem = this.#recovered.find(({ entry }) => entry.number === number)?.problem
       return `${kind} ${number} of ${this.name}${problem ? ` (${problem.code}: ${problem.message})` : ''}`
     })

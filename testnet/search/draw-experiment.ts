@@ -3,7 +3,7 @@ import { type AdversaryName, adversaryNames } from '../../consensus/adversaries/
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
-import { dishonestClients, dishonestVendors } from '../load/dishonest/index.ts'
+import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
 
 const asText = (ms: number): string => `${ms}ms`
 
@@ -76,7 +76,10 @@ export function drawExperiment(seed: number): Manifest {
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
-  return { ...manifest, faults: [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)] }
+  // unlike a till, a swindler does not show an auditor what its lost store had approved
+  const isSwindled = seed % 10 === 6 && !manifest.faults.some(({ action }) => action === 'oldSnapshot')
+  const load = { ...manifest.load, swindles: isSwindled ? 0.3 : 0 }
+  return { ...manifest, load, faults: [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)] }
 }
 
 /** Most members that are revoked get a new key, and some second auditors are not there from the start. */
@@ -165,7 +168,9 @@ function drawChannels(random: Random, seed: number): object {
     {},
     ...Object.keys(dishonestClients).map(client => ({ client })),
     { client: 'closes-old' },
-    ...Object.keys(dishonestVendors).map(vendor => ({ vendor })),
+    ...(Object.keys(dishonestVendors) as VendorBehaviour[]).flatMap(vendor =>
+      lateVendors.has(vendor) ? [] : { vendor },
+    ),
   ]
   // at the higher rate, a first channel is often over before the faults begin
   const rate = seed % 3 === 1 ? 20 : 5
@@ -175,6 +180,9 @@ function drawChannels(random: Random, seed: number): object {
   // A till can contest a close only if the window outlasts the faults. The channel lasts longer still, or its claim
   // before expiry would hide that it never answered.
   const isContested = 'client' in behaviour && behaviour.client === 'closes-old'
+  // the answer of a late till meets the bank's settlement, or a bank that is away
+  if (isContested && seed % 4 === 2)
+    return { ...size, ahead, window: '1s', lasts: '22s', ...behaviour, vendor: 'claims-late' }
   const times = isContested ? { window: '15s', lasts: '40s' } : { window: '1s', lasts: '22s' }
   return { ...size, ahead, ...times, ...behaviour }
 }

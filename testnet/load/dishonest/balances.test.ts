@@ -49,6 +49,7 @@ const dishonestVendor: Readonly<Record<Exclude<VendorBehaviour, 'honest'>, Outco
   vanishes: { waits: true, by: ['client'] },
   'claims-too-much': { waits: true, by: ['client'], refused: ['bad_proof'] },
   'steals-word': { each: 2, by: ['joint', 'joint'], refused: ['bad_signature', 'bad_proof'] },
+  'claims-late': { by: ['joint'] },
 }
 
 const unit = 5n

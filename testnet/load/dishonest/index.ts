@@ -22,8 +22,12 @@ export const dishonestVendors = {
   vanishes: vanishingVendor,
   'claims-too-much': lyingVendor,
   'steals-word': stolenWord,
+  'claims-late': honest => honest,
 } as const satisfies Record<string, DishonestVendor>
 export type VendorBehaviour = 'honest' | keyof typeof dishonestVendors
+
+/** Vendors that have each claim carried only after a whole dispute window. */
+export const lateVendors: ReadonlySet<VendorBehaviour> = new Set<VendorBehaviour>(['claims-late'])
 
 /** Clients that have the opening of a channel that is over carried once more, by another than their bank. */
 export const reopeningClients: ReadonlySet<ClientBehaviour> = new Set<ClientBehaviour>(['replays-channel'])

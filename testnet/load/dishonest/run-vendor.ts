@@ -9,8 +9,9 @@ import { openVendorHome } from '../../../cli/vendor/home.ts'
 import { serveVendor } from '../../../cli/vendor/serve.ts'
 import { createLog } from '../../../node/monitoring/events.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
+import { pause } from '../../shared/waiting.ts'
 import type { VendorRule } from './behaviour.ts'
-import { dishonestVendors } from './index.ts'
+import { dishonestVendors, lateVendors } from './index.ts'
 
 export interface DishonestVendorOptions {
   readonly behaviour: keyof typeof dishonestVendors
@@ -26,6 +27,7 @@ export async function runDishonestVendor(
   const ending = new AbortController()
   const ledger = new ChannelLedger(home, home.own.bank, home.own.auditors, ending.signal)
   const carry = async ({ channel, terms }: VendorContext, claim: ChannelClaim): Promise<void> => {
+    if (lateVendors.has(behaviour)) await pause(terms.windowMs, ending.signal)
     try {
       await ledger.close(channel, terms, claim)
     } catch (error) {

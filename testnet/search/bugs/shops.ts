@@ -58,6 +58,11 @@ export const shopBugs: readonly PlantedBug[] = [
       "return answer === 'declined' || answer === 'not_queued' ?",
       "return answer === 'declined' || answer === 'not_queued' || (outcome === 'refused' && BUG) ?",
     ),
+    change(
+      'cli/wallet/wallet.ts',
+      "if (change === 'free') await",
+      "if (change === 'free' && (authorization || !BUG)) await",
+    ),
   ),
   bug(
     'tokens-freed-while-pending',

@@ -1,0 +1,90 @@
+// A vendor that takes the money and signs a refusal. It presents each payment to its auditor all the same, at once or
+// around its deadline, when the user asks the auditor to free the tokens (U3).
+import { join } from 'node:path'
+import type { FastifyInstance } from 'fastify'
+import { identityOf } from '../../cli/shared/actor-home.ts'
+import { CertificateChecks, certificateToText } from '../../cli/shared/identity.ts'
+import { paymentDigest, type UserPayment, userPaymentFromJson } from '../../cli/shared/payment.ts'
+import { bodyLimits, createServer, listen } from '../../cli/shared/server.ts'
+import { openVendorHome, type VendorHome } from '../../cli/vendor/home.ts'
+import type { Digest } from '../../proto/hash.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { openAccounts } from '../network/accounts.ts'
+import { actorNamed, type NetworkFiles, withVendor } from '../network/folders.ts'
+import { makeVendor } from '../network/vendors.ts'
+import { SeededRandom } from '../shared/random.ts'
+import { pause } from '../shared/waiting.ts'
+import { present } from './market.ts'
+import { unlessBug } from './shopper.ts'
+import type { Purchase } from './trace/trace.ts'
+
+const name = 'swindler'
+
+/** How far before or after its deadline a payment that was held back is presented, at most, in milliseconds. */
+const aroundDeadlineMs = 500
+
+export class Swindler {
+  readonly #home: VendorHome
+  readonly #random: SeededRandom
+  readonly #server: FastifyInstance
+  readonly #presenting = new Map<Digest, Promise<unknown>>()
+  readonly #ending = new AbortController()
+  #address = ''
+
+  private constructor(home: VendorHome, auditors: readonly string[], seed: number) {
+    this.#home = home
+    this.#random = new SeededRandom(seed)
+    this.#server = createServer({ identity: identityOf(home), checks: new CertificateChecks(home.roots) })
+    const offer = { name, certificate: certificateToText(home.certificate), bank: home.own.bank, auditors, prices: {} }
+    this.#server.get('/offer', { config: { access: 'anyone' } }, async () => offer)
+    this.#server.post('/payments', { config: { access: ['user'] }, bodyLimit: bodyLimits.payment }, async ({ body }) =>
+      this.#take(userPaymentFromJson(body, home.network)),
+    )
+  }
+
+  /** Gives the vendor a certificate and an account, and lets it listen. */
+  static async open(network: NetworkFiles, seed: number): Promise<Swindler> {
+    // not among the vendors, whose sales have to match the auditors' books
+    const folder = join(network.dir, name)
+    const actor = {
+      ...actorNamed(withVendor(network, name), name),
+      folder,
+      configFile: join(folder, 'config.json'),
+      certificateFile: join(folder, 'certificate.pem'),
+    }
+    await makeVendor(network, actor, [])
+    await openAccounts(network, [actor])
+    const auditors = network.auditors.map(auditor => auditor.name)
+    const swindler = new Swindler(openVendorHome(actor.folder), auditors, seed)
+    swindler.#address = `${name}@${await listen(swindler.#server, { host: '127.0.0.1', port: 0 })}`
+    return swindler
+  }
+
+  /** Yields the purchases, with this share of the honest ones made here. */
+  *lure(purchases: Iterable<Purchase>, share: number): Generator<Purchase> {
+    for (const purchase of purchases) {
+      const isLured = purchase.behaviour === 'honest' && this.#random.fraction() < share
+      yield isLured ? { ...purchase, vendor: this.#address } : purchase
+    }
+  }
+
+  #take(given: UserPayment): object {
+    const { network, fingerprint: signer, key } = this.#home
+    const payload = paymentDigest(network, given.payment)
+    if (!this.#presenting.has(payload)) this.#presenting.set(payload, this.#present(given).catch(unlessBug))
+    const refusal = { network, signer, payload, time: Date.now(), item: given.payment.details.item }
+    const receipt = signStatement({ kind: 'receipt', ...refusal, outcome: 'refused' }, key)
+    return { digest: payload, answer: 'declined', receipt: statementToJson(receipt) }
+  }
+
+  async #present(given: UserPayment): Promise<void> {
+    const late = given.payment.details.deadline + this.#random.integer(-aroundDeadlineMs, aroundDeadlineMs)
+    if (this.#random.fraction() < 0.5) await pause(late - Date.now(), this.#ending.signal)
+    if (!this.#ending.signal.aborted) await present(this.#home, given)
+  }
+
+  async close(): Promise<void> {
+    this.#ending.abort()
+    await Promise.all([this.#server.close(), ...this.#presenting.values()])
+  }
+}
