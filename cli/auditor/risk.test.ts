@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { averageRisk, averageRiskCorrected, blockRisk, breakEvenWithholding, unitsText } from './risk.ts'
+import { blockRisk, unitsText } from './risk.ts'
 
 const terms = { tokenValue: 1n, withholdingBp: 2_000 }
 const payments = (count: number, invalid = 0) =>
@@ -23,21 +23,5 @@ describe('the risk of a block', () => {
     expect(text(payments(1), { tokenValue: 1n, withholdingBp: 3 })).toEqual(['-0.0015', '0'])
     const large = { tokenValue: 2n ** 62n, withholdingBp: 1 }
     expect(text(payments(1), large)).toEqual(['-2305843009213693.952', '0'])
-  })
-})
-
-describe('the average risk (eq. 13)', () => {
-  const block = { probability: 0.2, tokensPerPayment: 5, blockSize: 100, tokenValue: 1, withholding: 0.2 }
-
-  it('is v(π − tρ)(⌈W/t⌉ − 1), and with the last fee of a valid block a little lower', () => {
-    expect(averageRisk(block)).toBeCloseTo(-15.2, 10)
-    expect(averageRiskCorrected(block)).toBeCloseTo(-15.2 - 0.8 ** 20, 10)
-    expect(averageRisk({ ...block, blockSize: 98 })).toBeCloseTo(-15.2, 10)
-  })
-
-  it('breaks even at ρ = π/t', () => {
-    const withholding = breakEvenWithholding(0.2, 5)
-    expect(withholding).toBeCloseTo(0.04, 10)
-    expect(averageRisk({ ...block, withholding })).toBeCloseTo(0, 10)
   })
 })

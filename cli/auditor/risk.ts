@@ -1,4 +1,4 @@
-// The auditor's risk (eqs 10 to 13 of the first paper): what it paid for settled payments, minus what their valid
+// The auditor's risk (eqs 10 to 12 of the first paper): what it paid for settled payments, minus what their valid
 // tokens bring. Positive means a loss. If all tokens of a block are valid, its last payment is settled too, and the
 // risk is −N·v·ρ (eq. 11); otherwise the last payment was declined.
 
@@ -39,32 +39,3 @@ export function unitsText(tenThousandths: bigint): string {
   const fraction = (size % 10_000n).toString().padStart(4, '0').replace(/0+$/, '')
   return `${tenThousandths < 0n ? '-' : ''}${size / 10_000n}${fraction === '' ? '' : `.${fraction}`}`
 }
-
-/** Assumptions about a block. */
-export interface ExpectedBlock {
-  /** π: expected invalid tokens of a payment (Proposition 2: the probability that it has one). */
-  readonly probability: number
-  readonly tokensPerPayment: number
-  /** W, in tokens. */
-  readonly blockSize: number
-  readonly tokenValue: number
-  /** ρ as a fraction. */
-  readonly withholding: number
-}
-
-/** Eq. 13: the mean risk of a block, in minor units. */
-export function averageRisk(block: ExpectedBlock): number {
-  const { probability, tokensPerPayment, blockSize, tokenValue, withholding } = block
-  return tokenValue * (probability - tokensPerPayment * withholding) * (Math.ceil(blockSize / tokensPerPayment) - 1)
-}
-
-/** Eq. 13 with what it omits: the withholding from the last payment of an entirely valid block. */
-export function averageRiskCorrected(block: ExpectedBlock): number {
-  const { probability, tokensPerPayment, blockSize, tokenValue, withholding } = block
-  const payments = Math.ceil(blockSize / tokensPerPayment)
-  return averageRisk(block) - tokenValue * withholding * tokensPerPayment * (1 - probability) ** payments
-}
-
-/** Returns the ρ, as a fraction, at which eq. 13 is 0. */
-export const breakEvenWithholding = (probability: number, tokensPerPayment: number): number =>
-  probability / tokensPerPayment

@@ -1,6 +1,5 @@
 // The simulation against numbers that were not made with it, the paper's Proposition 2 in its exact form, and itself.
 import { describe, expect, test } from 'vitest'
-import { averageRisk, averageRiskCorrected } from '../../cli/auditor/risk.ts'
 import { generatePaperTrace } from '../load/trace/paper.ts'
 import { formatTrace, parseTrace } from '../load/trace/trace.ts'
 import { SeededRandom } from '../shared/random.ts'
@@ -59,9 +58,9 @@ describe('Proposition 2', () => {
       Array.from({ length: 4_000 }, () => secondRisk(probability, random)),
       0.999,
     )
-    const block = { probability, tokensPerPayment: tokens, blockSize: 50, tokenValue: 1, withholding: 0.2 }
-    const printed = averageRisk(block)
-    const corrected = averageRiskCorrected(block)
+    const [withholding, payments] = [0.2, Math.ceil(50 / tokens)]
+    const printed = (probability - tokens * withholding) * (payments - 1)
+    const corrected = printed - withholding * tokens * (1 - probability) ** payments
     expect(low).toBeLessThan(corrected)
     expect(high).toBeGreaterThan(corrected)
     // the printed form leaves it out, and is refuted where such blocks are not rare
