@@ -102,8 +102,6 @@ export type Seen =
       readonly number: number
       readonly height: number
       readonly refusal: string | undefined
-      /** Height of the record that ended the signer's right; it counts from the next height on. */
-      readonly revokedAt?: number | undefined
       /** Serials that the record consumed, as a node's own ledger has it. */
       readonly consumed?: readonly string[] | undefined
       /** Serials that it calls duplicates although the record that it names had not consumed them. */

@@ -42,9 +42,6 @@ export class Party {
   life: Life | undefined
   #lives = 0
   #wall = { offsetMs: 0, driftRate: 0, since: 0 }
-  #elapsedMs = 0
-  #since = 0
-  #rate = 1
 
   constructor(scheduler: Scheduler, name: string) {
     this.scheduler = scheduler
@@ -62,29 +59,13 @@ export class Party {
   /** What this machine takes for the time, in milliseconds since 1970. */
   get wallMs(): number {
     const { offsetMs, driftRate, since } = this.#wall
-    return epochMs + this.elapsedMs + offsetMs + driftRate * (this.elapsedMs - since)
-  }
-
-  /** Milliseconds that have passed here: monotonic, whatever the clock is set to. */
-  get elapsedMs(): number {
-    return this.#elapsedMs + (this.scheduler.now - this.#since) * this.#rate
+    const { now } = this.scheduler
+    return epochMs + now + offsetMs + driftRate * (now - since)
   }
 
   /** Sets the clock wrong by so many milliseconds, and by `driftRate` more for each one that passes. Timers do not notice. */
   setClock(offsetMs: number, driftRate = 0): void {
-    this.#wall = { offsetMs, driftRate, since: this.elapsedMs }
-  }
-
-  /** From now on so many milliseconds pass here for each true one; timers that were set before keep their time. */
-  drift(rate: number): void {
-    this.#elapsedMs = this.elapsedMs
-    this.#since = this.scheduler.now
-    this.#rate = rate
-  }
-
-  /** True milliseconds until so many have passed here. */
-  trueMs(ms: number): number {
-    return ms / this.#rate
+    this.#wall = { offsetMs, driftRate, since: this.scheduler.now }
   }
 }
 
@@ -192,23 +173,6 @@ export class Life {
     const { scheduler } = this.party
     const done = scheduler.compute(Math.max(this.#busyUntil, scheduler.now), ms)
     if (done !== undefined) this.#busyUntil = done
-  }
-
-  /** Runs a task in this process, and gives its result to the process that asked. It never settles if one of the two ends before. */
-  call<T>(task: () => T | Promise<T>): Promise<T> {
-    const { scheduler } = this.party
-    const caller = currentLife()
-    return new Promise((resolve, reject) => {
-      const reply = (run: () => void): void => {
-        if (this.#isAlive) scheduler.after(0, caller, run)
-      }
-      scheduler.after(0, this, () => {
-        new Promise<T>(start => start(task())).then(
-          result => reply(() => resolve(result)),
-          error => reply(() => reject(error)),
-        )
-      })
-    })
   }
 
   /** True if an event must wait: the process is suspended, and keeps it, or busy. */

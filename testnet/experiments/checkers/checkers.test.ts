@@ -214,7 +214,7 @@ const spoiled: readonly (readonly [InvariantId, string, Spoil])[] = [
     history => add(19_500, { type: 'life', node: 'v1', state: 'votes', code: undefined })(add(19_400, wipe)(history)),
   ],
   ['I8', 'a signer with another role', change('record', isRecord, () => ({ role: 'vendor' }))],
-  ['I8', 'a signer whose right had ended', change('record', isRecord, ({ height }) => ({ revokedAt: height - 1 }))],
+  ['I8', 'a signer whose right had ended', change('record', isRecord, () => ({ role: 'none' }))],
   [
     'I8',
     'a record at another height than in the chain',
@@ -374,7 +374,7 @@ const harmless: readonly (readonly [string, Spoil])[] = [
   ],
   [
     'a record refused after its signer was revoked',
-    change('record', isRecord, ({ height }) => ({ revokedAt: height - 1, refusal: 'certificate_dead', consumed: [] })),
+    change('record', isRecord, () => ({ role: 'none', refusal: 'certificate_dead', consumed: [] })),
   ],
 ]
 

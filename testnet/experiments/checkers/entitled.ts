@@ -19,7 +19,7 @@ export const signersEntitled: Checker = run => {
   const heights = new Map(honestFinals(run).flatMap(({ height, records }) => records.map(record => [record, height])))
   let refused = 0
   const seen = new Set<string>()
-  for (const { digest, kind, signer, role, number, height, refusal, revokedAt } of eventsOf(run, 'record')) {
+  for (const { digest, kind, signer, role, number, height, refusal } of eventsOf(run, 'record')) {
     const name = `${kind} ${number} of ${signer} (${brief(digest)}) at height ${height}`
     const at = heights.get(digest)
     if (at !== undefined && at !== height) inquiry.broken(`${name}: in the chain it stands at height ${at}`)
@@ -33,8 +33,6 @@ export const signersEntitled: Checker = run => {
     if (roles[kind] === undefined) inquiry.broken(`${name}: no such kind of record`)
     else if (!roles[kind].includes(role))
       inquiry.broken(`${name}: signed as ${role || 'nobody'}, where it takes ${roles[kind].join(' or ')}`)
-    if (revokedAt !== undefined && height > revokedAt)
-      inquiry.broken(`${name}: the right of its signer ended at height ${revokedAt}`)
   }
   inquiry.restsOn(`${counted(inquiry.checked, 'record')}, ${refused} of them refused`)
   return inquiry.finding()

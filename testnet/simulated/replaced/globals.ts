@@ -21,7 +21,7 @@ export { SimulatedDate as Date }
 
 export const performance = {
   now(): number {
-    return currentLife()?.party.elapsedMs ?? currentScheduler()?.now ?? globalThis.performance.now()
+    return currentScheduler()?.now ?? globalThis.performance.now()
   },
 }
 
@@ -45,8 +45,7 @@ class Timer {
 
   refresh(): this {
     this.close()
-    const trueMs = this.#life?.party.trueMs(this.#ms) ?? this.#ms
-    this.#event = this.#scheduler.after(trueMs, this.#life, () => {
+    this.#event = this.#scheduler.after(this.#ms, this.#life, () => {
       this.#event = undefined
       if (this.#repeats) this.refresh()
       else this.#keep()
