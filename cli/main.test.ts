@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
-import type { Command } from 'commander'
 import { describe, expect, it } from 'vitest'
 import { createProgram, groups } from './main.ts'
+import type { Command } from './shared/program.ts'
 import { mupib } from './testing/programs.ts'
 
 function helpOf(command: Command): string {

@@ -1,14 +1,14 @@
 // The command line. The only file that puts commands together. A group of commands is loaded when it is used, and
 // what a command needs when it runs, so that help is quick.
 import { inspect } from 'node:util'
-import { Command, CommanderError } from 'commander'
+import { CommanderError } from 'commander'
 import { version } from '../node/version.ts'
 import { MupibError } from '../proto/errors.ts'
 import { addCompletionCommand } from './shared/completion.ts'
 import { errorText, exitCodeOf, exitCodes } from './shared/errors.ts'
 import { outliveOutput } from './shared/interrupt.ts'
 import { defaultDir } from './shared/output.ts'
-import { withExamples } from './shared/program.ts'
+import { Command } from './shared/program.ts'
 
 interface Group {
   /** First word of the group's commands. */
@@ -143,8 +143,7 @@ export async function createProgram(wanted: string | 'all'): Promise<Command> {
     .helpCommand('help [command...]', 'what a command does, with examples')
     .configureHelp({ showGlobalOptions: true })
     .showSuggestionAfterError()
-  withExamples(
-    program,
+  program.examples(
     'mupib testnet up',
     'mupib testnet run purchases.csv',
     'mupib verify proof.json --genesis .mupib/genesis.json',

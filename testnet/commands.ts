@@ -1,10 +1,10 @@
 // The commands `testnet …`: options in, results out; what they do stands in the files that they call.
 import * as path from 'node:path'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import { readMember } from '../cli/key/member-file.ts'
 import { aborted, interruptible } from '../cli/shared/interrupt.ts'
-import { type Output, outputOf, pairs, table } from '../cli/shared/output.ts'
-import { wholeNumber } from '../cli/shared/program.ts'
+import { type Output, pairs, table } from '../cli/shared/output.ts'
+import { type Command, wholeNumber } from '../cli/shared/program.ts'
 import { MupibError } from '../proto/errors.ts'
 import { trustModels } from '../proto/records.ts'
 import { addReportCommand } from './experiments/report/commands.ts'
@@ -94,8 +94,7 @@ function addUpAndDown(testnet: Command): void {
       'after',
       '\nExamples:\n  mupib testnet up\n  mupib testnet up --validators 7 --detach --dir /tmp/seven\n  mupib testnet up --no-relay',
     )
-    .action(async (options: UpOptions & { detach?: boolean }, command: Command) => {
-      const output = outputOf(command)
+    .does(async (output, options: UpOptions & { detach?: boolean }) => {
       const { upNetwork } = await import('./network/network.ts')
       await interruptible(async signal => {
         const network = await upNetwork(output.dir, options, line => output.progress(line), signal)
@@ -111,8 +110,7 @@ function addUpAndDown(testnet: Command): void {
     .command('console')
     .description('show the running network in the browser, with controls that break it')
     .addHelpText('after', '\nExample:\n  mupib testnet console --dir /tmp/seven')
-    .action(async (_options: unknown, command: Command) => {
-      const output = outputOf(command)
+    .does(async output => {
       const network = networkOf(output)
       const { openNetworkConsole } = await import('./console/open.ts')
       await interruptible(async signal => {
@@ -127,8 +125,7 @@ function addUpAndDown(testnet: Command): void {
     .command('down')
     .description('stop every process of the network; safe to repeat')
     .addHelpText('after', '\nExample:\n  mupib testnet down --dir /tmp/seven')
-    .action(async (_options: unknown, command: Command) => {
-      const output = outputOf(command)
+    .does(async output => {
       const { reapAbandoned } = await import('./shared/scratch.ts')
       await reapAbandoned()
       const endings: ReadonlyMap<string, string> = networkExists(output.dir)
@@ -159,8 +156,7 @@ function addFaults(testnet: Command): void {
       .command(`${name} <name>`)
       .description(`${description}; "leader" is whoever leads now`)
       .addHelpText('after', `\nExamples:\n  mupib testnet ${name} v2\n  mupib testnet ${name} leader`)
-      .action(async (actorName: string, _options: unknown, command: Command) => {
-        const output = outputOf(command)
+      .does(async (output, actorName: string) => {
         const network = networkOf(output)
         const actor = actorNamed(network, actorName === 'leader' ? await currentLeader(network) : actorName)
         await act(actor)
@@ -197,14 +193,14 @@ function addGenerate(testnet: Command): void {
       '\nExamples:\n  mupib testnet generate --hosts a.example.org,b.example.org,10.0.0.3,[fd00::4]:4005 --out ./net\n' +
         '  mupib testnet generate --members members/*.json --out ./net',
     )
-    .action(async (options: GenerateOptions, command: Command) => {
+    .does(async (output, options: GenerateOptions) => {
       const { hosts, members, out, clientGb } = options
       if ((hosts === undefined) === (members === undefined))
         throw new MupibError('usage', 'either --hosts or --members', { hint: 'mupib testnet generate --help' })
       const { foundersOn, generateNetwork } = await import('./network/generate.ts')
       const founders = members?.map(readMember) ?? foundersOn(hosts!)
       const made = await generateNetwork(founders, out, clientGb && clientGb * gigabyte)
-      outputOf(command).result(made, ({ members: all, authority, bytesPerDay }) =>
+      output.result(made, ({ members: all, authority, bytesPerDay }) =>
         [
           table(all, [
             { head: 'member', cell: row => row.name },

@@ -1,7 +1,7 @@
 // The commands that break the links of a running network by hand and mend them, and set its clocks wrong.
-import { type Command, InvalidArgumentError } from 'commander'
-import { outputOf, pairs } from '../cli/shared/output.ts'
-import { wholeNumber, withExamples } from '../cli/shared/program.ts'
+import { InvalidArgumentError } from 'commander'
+import { pairs } from '../cli/shared/output.ts'
+import { type Command, wholeNumber } from '../cli/shared/program.ts'
 import { MupibError } from '../proto/errors.ts'
 import { setClock } from './network/clock/clock.ts'
 import { actorNamed, type NetworkFiles, openNetwork } from './network/folders.ts'
@@ -41,37 +41,30 @@ function parseGroups(text: string): string[][] {
 const groupsText = (groups: readonly (readonly string[])[]): string => groups.map(group => group.join(',')).join(' / ')
 
 function addPartitionAndHeal(testnet: Command): void {
-  withExamples(
-    testnet
-      .command('partition <groups>')
-      .description('cut the links between groups of validators; those that are not named are alone')
-      .action(async (text: string, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const network = openNetwork(output.dir)
-        const named = parseGroups(text)
-        const rules = partitionRules(namesOf(network), named)
-        await (await relayOf(network)).set(rules)
-        const alone = namesOf(network).filter(name => !named.flat().includes(name))
-        const groups = [...named, ...alone.map(name => [name])]
-        output.result({ groups }, result => `cut off from each other: ${groupsText(result.groups)}`)
-      }),
-    'mupib testnet partition v1,v2/v3,v4',
-    'mupib testnet partition v1,v2,v3',
-  )
-  withExamples(
-    testnet
-      .command('heal')
-      .description('mend all links: no cuts, no delays')
-      .action(async (_options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const relay = await relayOf(openNetwork(output.dir))
-        const before = await relay.links()
-        await relay.heal()
-        const mended = before.filter(({ rules }) => Object.keys(rules).length > 0).length
-        output.result({ mended }, result => (result.mended === 0 ? 'no link was broken' : 'all links are whole again'))
-      }),
-    'mupib testnet heal',
-  )
+  testnet
+    .command('partition <groups>')
+    .description('cut the links between groups of validators; those that are not named are alone')
+    .examples('mupib testnet partition v1,v2/v3,v4', 'mupib testnet partition v1,v2,v3')
+    .does(async (output, text: string) => {
+      const network = openNetwork(output.dir)
+      const named = parseGroups(text)
+      const rules = partitionRules(namesOf(network), named)
+      await (await relayOf(network)).set(rules)
+      const alone = namesOf(network).filter(name => !named.flat().includes(name))
+      const groups = [...named, ...alone.map(name => [name])]
+      output.result({ groups }, result => `cut off from each other: ${groupsText(result.groups)}`)
+    })
+  testnet
+    .command('heal')
+    .description('mend all links: no cuts, no delays')
+    .examples('mupib testnet heal')
+    .does(async output => {
+      const relay = await relayOf(openNetwork(output.dir))
+      const before = await relay.links()
+      await relay.heal()
+      const mended = before.filter(({ rules }) => Object.keys(rules).length > 0).length
+      output.result({ mended }, result => (result.mended === 0 ? 'no link was broken' : 'all links are whole again'))
+    })
 }
 
 interface DelayOptions {
@@ -80,35 +73,30 @@ interface DelayOptions {
 }
 
 function addDelay(testnet: Command): void {
-  withExamples(
-    testnet
-      .command('delay <ms>')
-      .description('delay what passes between validators, each way; 0 ends it')
-      .option('--jitter <ms>', 'how far that varies, up and down', wholeNumber(0, hourMs), 0)
-      .option('--link <names>', 'only between these two', parseLink)
-      .action(async (text: string, options: DelayOptions, command: Command) => {
-        const output = outputOf(command)
-        const delayMs = wholeNumber(0, hourMs)(text)
-        if (options.jitter > delayMs)
-          throw new MupibError('usage', `a jitter of ${options.jitter} ms is more than the delay of ${delayMs} ms`)
-        const network = openNetwork(output.dir)
-        const relay = await relayOf(network)
-        const { link } = options
-        const directions = link ? directionsBetween([link[0]], [link[1]]) : directionsOf(namesOf(network))
-        await addDelayTo(relay, directions, delayMs, options.jitter)
-        const result = { delayMs, jitterMs: options.jitter, links: link ? [link] : 'all' }
-        output.result(result, () =>
-          pairs([
-            ['links', link ? link.join(' – ') : 'all'],
-            ['delay', `${delayMs} ms each way`],
-            ['jitter', options.jitter === 0 ? undefined : `± ${options.jitter} ms`],
-          ]),
-        )
-      }),
-    'mupib testnet delay 100',
-    'mupib testnet delay 250 --jitter 50 --link v1,v2',
-    'mupib testnet delay 0',
-  )
+  testnet
+    .command('delay <ms>')
+    .description('delay what passes between validators, each way; 0 ends it')
+    .option('--jitter <ms>', 'how far that varies, up and down', wholeNumber(0, hourMs), 0)
+    .option('--link <names>', 'only between these two', parseLink)
+    .examples('mupib testnet delay 100', 'mupib testnet delay 250 --jitter 50 --link v1,v2', 'mupib testnet delay 0')
+    .does(async (output, text: string, options: DelayOptions) => {
+      const delayMs = wholeNumber(0, hourMs)(text)
+      if (options.jitter > delayMs)
+        throw new MupibError('usage', `a jitter of ${options.jitter} ms is more than the delay of ${delayMs} ms`)
+      const network = openNetwork(output.dir)
+      const relay = await relayOf(network)
+      const { link } = options
+      const directions = link ? directionsBetween([link[0]], [link[1]]) : directionsOf(namesOf(network))
+      await addDelayTo(relay, directions, delayMs, options.jitter)
+      const result = { delayMs, jitterMs: options.jitter, links: link ? [link] : 'all' }
+      output.result(result, () =>
+        pairs([
+          ['links', link ? link.join(' – ') : 'all'],
+          ['delay', `${delayMs} ms each way`],
+          ['jitter', options.jitter === 0 ? undefined : `± ${options.jitter} ms`],
+        ]),
+      )
+    })
 }
 
 /** What else is broken about these links stays as it is. */
@@ -135,25 +123,20 @@ function parseShift(text: string): number {
 }
 
 function addClock(testnet: Command): void {
-  withExamples(
-    testnet
-      .command('clock')
-      .description("set a process's clock so many seconds before or after this machine's; +0 sets it right")
-      .argument('<name>', 'a validator, the bank, an auditor or a vendor')
-      .argument('<seconds>', 'with sign, such as +5 or -0.3', parseShift)
-      .action(async (name: string, offsetMs: number, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const actor = actorNamed(openNetwork(output.dir), name)
-        setClock(actor, { offsetMs })
-        output.result({ name: actor.name, offsetMs }, () => {
-          if (offsetMs === 0) return `${actor.name} has the right time`
-          return `${actor.name} is ${Math.abs(offsetMs) / 1_000} s ${offsetMs > 0 ? 'ahead' : 'behind'}`
-        })
-      }),
-    'mupib testnet clock v1 +5',
-    'mupib testnet clock bank -0.3',
-    'mupib testnet clock v1 +0',
-  )
+  testnet
+    .command('clock')
+    .description("set a process's clock so many seconds before or after this machine's; +0 sets it right")
+    .argument('<name>', 'a validator, the bank, an auditor or a vendor')
+    .argument('<seconds>', 'with sign, such as +5 or -0.3', parseShift)
+    .examples('mupib testnet clock v1 +5', 'mupib testnet clock bank -0.3', 'mupib testnet clock v1 +0')
+    .does(async (output, name: string, offsetMs: number) => {
+      const actor = actorNamed(openNetwork(output.dir), name)
+      setClock(actor, { offsetMs })
+      output.result({ name: actor.name, offsetMs }, () => {
+        if (offsetMs === 0) return `${actor.name} has the right time`
+        return `${actor.name} is ${Math.abs(offsetMs) / 1_000} s ${offsetMs > 0 ? 'ahead' : 'behind'}`
+      })
+    })
 }
 
 /** Adds the commands that break a running network's links, mend them, and set its clocks wrong. */

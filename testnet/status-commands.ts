@@ -1,8 +1,7 @@
 // The commands that look at a running network: what its processes say of themselves, and their logs.
-import type { Command } from 'commander'
 import { interruptible } from '../cli/shared/interrupt.ts'
-import { outputOf, printable, short, table } from '../cli/shared/output.ts'
-import { wholeNumber, withExamples } from '../cli/shared/program.ts'
+import { printable, short, table } from '../cli/shared/output.ts'
+import { type Command, wholeNumber } from '../cli/shared/program.ts'
 import { actorNamed, openNetwork } from './network/folders.ts'
 import { logLineJson, logLineText, readLogs } from './network/logs.ts'
 import { linksText } from './network/relay/rules.ts'
@@ -55,54 +54,46 @@ function statusText({ validators, bank, auditor, auditors, vendors, relay, leade
 }
 
 function addStatus(testnet: Command): void {
-  withExamples(
-    testnet
-      .command('status')
-      .description('what each process says of itself, the dead included, who leads, and which links are broken')
-      .option('-w, --watch', 'again every second, until Ctrl-C')
-      .action(async ({ watch }: { watch?: boolean }, command: Command) => {
-        const output = outputOf(command)
-        const network = openNetwork(output.dir)
-        if (!watch) return output.result(await networkStatus(network), statusText)
-        await interruptible(async signal => {
-          while (!signal.aborted) {
-            output.item(await networkStatus(network), status => {
-              process.stdout.write(clearScreen)
-              return statusText(status)
-            })
-            await pause(watchEveryMs, signal).catch(() => {})
-          }
-        })
-      }),
-    'mupib testnet status --json',
-    'mupib testnet status --watch',
-  )
+  testnet
+    .command('status')
+    .description('what each process says of itself, the dead included, who leads, and which links are broken')
+    .option('-w, --watch', 'again every second, until Ctrl-C')
+    .examples('mupib testnet status --json', 'mupib testnet status --watch')
+    .does(async (output, { watch }: { watch?: boolean }) => {
+      const network = openNetwork(output.dir)
+      if (!watch) return output.result(await networkStatus(network), statusText)
+      await interruptible(async signal => {
+        while (!signal.aborted) {
+          output.item(await networkStatus(network), status => {
+            process.stdout.write(clearScreen)
+            return statusText(status)
+          })
+          await pause(watchEveryMs, signal).catch(() => {})
+        }
+      })
+    })
 }
 
 function addLogs(testnet: Command): void {
-  withExamples(
-    testnet
-      .command('logs [name]')
-      .description("the processes' logs in the order of time")
-      .option('-f, --follow', 'go on as they grow, until Ctrl-C')
-      .option('-n, --lines <n>', 'how many lines of each to begin with', wholeNumber(0), 20)
-      .action(async (name: string | undefined, options: { follow?: boolean; lines: number }, command: Command) => {
-        const output = outputOf(command)
-        const network = openNetwork(output.dir)
-        const actors = name === undefined ? network.actors : [actorNamed(network, name)]
-        const text = output.json ? logLineJson : logLineText
-        await interruptible(signal =>
-          readLogs(
-            actors,
-            options.lines,
-            line => void process.stdout.write(`${printable(text(line))}\n`),
-            options.follow ? signal : undefined,
-          ),
-        )
-      }),
-    'mupib testnet logs v2 -f',
-    'mupib testnet logs -n 100',
-  )
+  testnet
+    .command('logs [name]')
+    .description("the processes' logs in the order of time")
+    .option('-f, --follow', 'go on as they grow, until Ctrl-C')
+    .option('-n, --lines <n>', 'how many lines of each to begin with', wholeNumber(0), 20)
+    .examples('mupib testnet logs v2 -f', 'mupib testnet logs -n 100')
+    .does(async (output, name: string | undefined, options: { follow?: boolean; lines: number }) => {
+      const network = openNetwork(output.dir)
+      const actors = name === undefined ? network.actors : [actorNamed(network, name)]
+      const text = output.json ? logLineJson : logLineText
+      await interruptible(signal =>
+        readLogs(
+          actors,
+          options.lines,
+          line => void process.stdout.write(`${printable(text(line))}\n`),
+          options.follow ? signal : undefined,
+        ),
+      )
+    })
 }
 
 /** Adds `status` and `logs` to `testnet`. */

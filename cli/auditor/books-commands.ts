@@ -1,8 +1,7 @@
 // The command `auditor books`.
-import type { Command } from 'commander'
 import { MupibError } from '../../proto/errors.ts'
-import { outputOf, pairs, table } from '../shared/output.ts'
-import { withExamples } from '../shared/program.ts'
+import { pairs, table } from '../shared/output.ts'
+import type { Command } from '../shared/program.ts'
 import type { Reconciled } from './reconcile.ts'
 
 const operationsModule = () => import('./operations.ts')
@@ -60,35 +59,31 @@ function reconciledText({ checks, unchecked, inFlight }: Reconciled): string {
 
 /** Adds `auditor books`. */
 export function addBooks(auditor: Command): void {
-  withExamples(
-    auditor
-      .command('books')
-      .description('what was paid, withheld, received and covered')
-      .option(
-        '--reconcile',
-        'hold the books to the verdicts, to the banks, and to the vendors that are here; exit 1 if they differ',
-      )
-      .action(async (options: { reconcile?: boolean }, command: Command) => {
-        const output = outputOf(command)
-        const { withAuditor } = await operationsModule()
-        if (!options.reconcile) {
-          await withAuditor(output, async operations => output.result(await operations.books(), booksText))
-          return
-        }
-        const audit = await withAuditor(output, operations => operations.audit())
-        const { reconcile } = await import('./reconcile.ts')
-        const reconciled = await reconcile(output, audit)
-        output.result(reconciled, reconciledText)
-        if (reconciled.holds) return
-        const { unchecked } = reconciled
-        const failed = reconciled.checks.filter(({ holds }) => !holds)
-        if (failed.length === 0)
-          throw new MupibError('unreachable', `not checked: ${unchecked.map(({ check }) => check).join(', ')}`, {
-            hint: 'start the bank, and repeat',
-          })
-        throw new MupibError('refused', `${failed.length} of ${reconciled.checks.length} checks do not hold`)
-      }),
-    'mupib auditor books',
-    'mupib auditor books --reconcile',
-  )
+  auditor
+    .command('books')
+    .description('what was paid, withheld, received and covered')
+    .option(
+      '--reconcile',
+      'hold the books to the verdicts, to the banks, and to the vendors that are here; exit 1 if they differ',
+    )
+    .examples('mupib auditor books', 'mupib auditor books --reconcile')
+    .does(async (output, options: { reconcile?: boolean }) => {
+      const { withAuditor } = await operationsModule()
+      if (!options.reconcile) {
+        await withAuditor(output, async operations => output.result(await operations.books(), booksText))
+        return
+      }
+      const audit = await withAuditor(output, operations => operations.audit())
+      const { reconcile } = await import('./reconcile.ts')
+      const reconciled = await reconcile(output, audit)
+      output.result(reconciled, reconciledText)
+      if (reconciled.holds) return
+      const { unchecked } = reconciled
+      const failed = reconciled.checks.filter(({ holds }) => !holds)
+      if (failed.length === 0)
+        throw new MupibError('unreachable', `not checked: ${unchecked.map(({ check }) => check).join(', ')}`, {
+          hint: 'start the bank, and repeat',
+        })
+      throw new MupibError('refused', `${failed.length} of ${reconciled.checks.length} checks do not hold`)
+    })
 }

@@ -1,7 +1,6 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
-import type { Command } from 'commander'
-import { type Output, outputOf, pairs, short, table } from '../shared/output.ts'
-import { withExamples } from '../shared/program.ts'
+import { type Output, pairs, short, table } from '../shared/output.ts'
+import type { Command } from '../shared/program.ts'
 import { addBooks } from './books-commands.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
 
@@ -15,18 +14,15 @@ export function addAuditorCommands(program: Command): void {
   const auditor = program
     .command('auditor')
     .description('takes payments, sends token blocks to the ledger, acts on the verdicts')
-  withExamples(
-    auditor
-      .command('serve')
-      .description('run the auditor until Ctrl-C')
-      .option('--recover', 'go on from the ledger if the store is an old copy, or lost')
-      .action(async ({ recover = false }: { recover?: boolean }, command: Command) => {
-        const { serveAuditor } = await import('./serve.ts')
-        await serveAuditor(outputOf(command), recover)
-      }),
-    'mupib auditor serve --dir .mupib',
-    'mupib auditor serve --dir .mupib --recover',
-  )
+  auditor
+    .command('serve')
+    .description('run the auditor until Ctrl-C')
+    .option('--recover', 'go on from the ledger if the store is an old copy, or lost')
+    .examples('mupib auditor serve --dir .mupib', 'mupib auditor serve --dir .mupib --recover')
+    .does(async (output, { recover = false }: { recover?: boolean }) => {
+      const { serveAuditor } = await import('./serve.ts')
+      await serveAuditor(output, recover)
+    })
   addSubmit(auditor)
   addTrust(auditor)
   addRisk(auditor)
@@ -37,45 +33,39 @@ export function addAuditorCommands(program: Command): void {
 }
 
 function addSubmit(auditor: Command): void {
-  withExamples(
-    auditor
-      .command('submit <file>')
-      .description(
-        'take a file of payments that vendors have presented, send what is queued of their holders, and wait for the verdicts',
-      )
-      .action(async (file: string, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { readBlockFile, submitAll, withAuditor } = await operationsModule()
-        const payments = readBlockFile(file)
-        await withAuditor(output, async operations => {
-          output.result(await submitAll(operations, payments), told =>
-            table(told, [
-              { head: 'payment', cell: row => short(row.digest) },
-              { head: 'answer', cell: row => row.answer },
-              { head: 'reason', cell: row => row.reason ?? '' },
-              { head: 'block', cell: row => row.block ?? '', right: true },
-            ]),
-          )
-        })
-      }),
-    'mupib auditor submit block.json',
-  )
-  withExamples(
-    auditor
-      .command('flush [user]')
-      .description('send what is queued, of one user or of all, and wait for the verdicts')
-      .action(async (user: string | undefined, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { withAuditor } = await operationsModule()
-        await withAuditor(output, async operations => {
-          output.result(
-            await operations.flush(user),
-            ({ flushed }) => `nothing is open any more; ${flushed} users had something`,
-          )
-        })
-      }),
-    'mupib auditor flush',
-  )
+  auditor
+    .command('submit <file>')
+    .description(
+      'take a file of payments that vendors have presented, send what is queued of their holders, and wait for the verdicts',
+    )
+    .examples('mupib auditor submit block.json')
+    .does(async (output, file: string) => {
+      const { readBlockFile, submitAll, withAuditor } = await operationsModule()
+      const payments = readBlockFile(file)
+      await withAuditor(output, async operations => {
+        output.result(await submitAll(operations, payments), told =>
+          table(told, [
+            { head: 'payment', cell: row => short(row.digest) },
+            { head: 'answer', cell: row => row.answer },
+            { head: 'reason', cell: row => row.reason ?? '' },
+            { head: 'block', cell: row => row.block ?? '', right: true },
+          ]),
+        )
+      })
+    })
+  auditor
+    .command('flush [user]')
+    .description('send what is queued, of one user or of all, and wait for the verdicts')
+    .examples('mupib auditor flush')
+    .does(async (output, user: string | undefined) => {
+      const { withAuditor } = await operationsModule()
+      await withAuditor(output, async operations => {
+        output.result(
+          await operations.flush(user),
+          ({ flushed }) => `nothing is open any more; ${flushed} users had something`,
+        )
+      })
+    })
 }
 
 function blocksText(blocks: readonly Json[]): string {
@@ -115,36 +105,29 @@ function addLists(auditor: Command): void {
     description: string,
     text: (rows: readonly Json[], output: Output) => string,
   ): void => {
-    withExamples(
-      auditor
-        .command(`${name} [user]`)
-        .description(description)
-        .action(async (user: string | undefined, _options: unknown, command: Command) => {
-          const output = outputOf(command)
-          const { withAuditor } = await operationsModule()
-          await withAuditor(output, async operations => {
-            output.result(await operations[name](user), rows => text(rows, output))
-          })
-        }),
-      `mupib auditor ${name}`,
-      `mupib auditor ${name} alice --json`,
-    )
+    auditor
+      .command(`${name} [user]`)
+      .description(description)
+      .examples(`mupib auditor ${name}`, `mupib auditor ${name} alice --json`)
+      .does(async (output, user: string | undefined) => {
+        const { withAuditor } = await operationsModule()
+        await withAuditor(output, async operations => {
+          output.result(await operations[name](user), rows => text(rows, output))
+        })
+      })
   }
   list('blocks', 'token blocks with their verdicts, of one user or of all', blocksText)
   list('queue', 'what is queued, held and awaited, of one user or of all', queueText)
-  withExamples(
-    auditor
-      .command('status')
-      .description('what the auditor has taken, queued and had decided')
-      .action(async (_options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { withAuditor } = await operationsModule()
-        await withAuditor(output, async operations => {
-          output.result(await operations.status(), statusText)
-        })
-      }),
-    'mupib auditor status',
-  )
+  auditor
+    .command('status')
+    .description('what the auditor has taken, queued and had decided')
+    .examples('mupib auditor status')
+    .does(async output => {
+      const { withAuditor } = await operationsModule()
+      await withAuditor(output, async operations => {
+        output.result(await operations.status(), statusText)
+      })
+    })
 }
 
 function statusText(status: Json): string {
@@ -169,35 +152,29 @@ function statusText(status: Json): string {
 }
 
 function addProof(auditor: Command): void {
-  withExamples(
-    auditor
-      .command('proof <serial>')
-      .description("a token's verdict as a proof file")
-      .option('--payment <digest>', 'the verdict in this payment, where the token stands in several')
-      .action(async (serial: string, options: { payment?: string }, command: Command) => {
-        const output = outputOf(command)
-        const { withAuditor } = await operationsModule()
-        await withAuditor(output, async operations => {
-          const proof = await operations.proof(serial, options.payment)
-          output.result(proof, shown => JSON.stringify(shown, undefined, 2))
-        })
-      }),
-    'mupib auditor proof bank-12-7 > proof.json && mupib verify proof.json --genesis .mupib/genesis.json',
-  )
+  auditor
+    .command('proof <serial>')
+    .description("a token's verdict as a proof file")
+    .option('--payment <digest>', 'the verdict in this payment, where the token stands in several')
+    .examples('mupib auditor proof bank-12-7 > proof.json && mupib verify proof.json --genesis .mupib/genesis.json')
+    .does(async (output, serial: string, options: { payment?: string }) => {
+      const { withAuditor } = await operationsModule()
+      await withAuditor(output, async operations => {
+        const proof = await operations.proof(serial, options.payment)
+        output.result(proof, shown => JSON.stringify(shown, undefined, 2))
+      })
+    })
 }
 
 function addPayload(auditor: Command): void {
-  withExamples(
-    auditor
-      .command('payload <digest>')
-      .description('a payment as it was presented and is kept, to answer a dispute with')
-      .action(async (digest: string, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { withAuditor } = await operationsModule()
-        await withAuditor(output, async operations => {
-          output.result(await operations.payload(digest), shown => JSON.stringify(shown, undefined, 2))
-        })
-      }),
-    'mupib auditor payload 5d1e…(64 hex characters) --json > payment.json',
-  )
+  auditor
+    .command('payload <digest>')
+    .description('a payment as it was presented and is kept, to answer a dispute with')
+    .examples('mupib auditor payload 5d1e…(64 hex characters) --json > payment.json')
+    .does(async (output, digest: string) => {
+      const { withAuditor } = await operationsModule()
+      await withAuditor(output, async operations => {
+        output.result(await operations.payload(digest), shown => JSON.stringify(shown, undefined, 2))
+      })
+    })
 }

@@ -1,8 +1,7 @@
 // The commands `auditor trust` and `auditor risk`: how far users are trusted, and what that costs.
 import { writeFileSync } from 'node:fs'
-import type { Command } from 'commander'
-import { type Column, outputOf, pairs, short, table, toJson } from '../shared/output.ts'
-import { withExamples } from '../shared/program.ts'
+import { type Column, pairs, short, table, toJson } from '../shared/output.ts'
+import type { Command } from '../shared/program.ts'
 
 const operationsModule = () => import('./operations.ts')
 
@@ -67,27 +66,26 @@ const withoutProofs = (trust: Json): Json => ({
 
 /** Adds `auditor trust`. */
 export function addTrust(auditor: Command): void {
-  withExamples(
-    auditor
-      .command('trust [user]')
-      .description('γ, trust and W of one user with the history, or of all')
-      .option('--explain', 'each step with the proof of the verdict that it follows from')
-      .option('--out <file>', 'write the history as a file that "mupib verify" checks')
-      .action(async (user: string | undefined, options: { explain?: boolean; out?: string }, command: Command) => {
-        const output = outputOf(command)
-        const { withAuditor } = await operationsModule()
-        await withAuditor(output, async operations => {
-          if (user === undefined) return output.result(await operations.trust(), trustTable)
-          const trust = await operations.trustOf(user)
-          if (options.out !== undefined) writeFileSync(options.out, `${toJson(await operations.trustFile(user), 2)}\n`)
-          const shown = options.explain ? trust : withoutProofs(trust)
-          output.result(shown, options.explain ? historyText : trustPairs)
-        })
-      }),
-    'mupib auditor trust',
-    'mupib auditor trust alice --explain',
-    'mupib auditor trust alice --out trust.json && mupib verify trust.json --genesis .mupib/genesis.json',
-  )
+  auditor
+    .command('trust [user]')
+    .description('γ, trust and W of one user with the history, or of all')
+    .option('--explain', 'each step with the proof of the verdict that it follows from')
+    .option('--out <file>', 'write the history as a file that "mupib verify" checks')
+    .examples(
+      'mupib auditor trust',
+      'mupib auditor trust alice --explain',
+      'mupib auditor trust alice --out trust.json && mupib verify trust.json --genesis .mupib/genesis.json',
+    )
+    .does(async (output, user: string | undefined, options: { explain?: boolean; out?: string }) => {
+      const { withAuditor } = await operationsModule()
+      await withAuditor(output, async operations => {
+        if (user === undefined) return output.result(await operations.trust(), trustTable)
+        const trust = await operations.trustOf(user)
+        if (options.out !== undefined) writeFileSync(options.out, `${toJson(await operations.trustFile(user), 2)}\n`)
+        const shown = options.explain ? trust : withoutProofs(trust)
+        output.result(shown, options.explain ? historyText : trustPairs)
+      })
+    })
 }
 
 interface Exposure {
@@ -151,23 +149,19 @@ function userRiskText(risk: Json): string {
 
 /** Adds `auditor risk`. */
 export function addRisk(auditor: Command): void {
-  withExamples(
-    auditor
-      .command('risk [user]')
-      .description('what users and banks may cost now, and what users have cost so far (above 0 is a loss)')
-      .action(async (user: string | undefined, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { withAuditor } = await operationsModule()
-        await withAuditor(output, async operations => {
-          if (user === undefined)
-            output.result(
-              await operations.risk(),
-              ({ users, banks }) => `${userRisks(users)}\n\n${bankRisks(banks)}\n\n${riskLegend}`,
-            )
-          else output.result(await operations.riskOf(user), userRiskText)
-        })
-      }),
-    'mupib auditor risk',
-    'mupib auditor risk alice',
-  )
+  auditor
+    .command('risk [user]')
+    .description('what users and banks may cost now, and what users have cost so far (above 0 is a loss)')
+    .examples('mupib auditor risk', 'mupib auditor risk alice')
+    .does(async (output, user: string | undefined) => {
+      const { withAuditor } = await operationsModule()
+      await withAuditor(output, async operations => {
+        if (user === undefined)
+          output.result(
+            await operations.risk(),
+            ({ users, banks }) => `${userRisks(users)}\n\n${bankRisks(banks)}\n\n${riskLegend}`,
+          )
+        else output.result(await operations.riskOf(user), userRiskText)
+      })
+    })
 }

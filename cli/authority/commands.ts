@@ -1,7 +1,7 @@
 // The commands `authority …`: certificates and membership.
-import { type Command, Option } from 'commander'
-import { type Output, outputOf, pairs } from '../shared/output.ts'
-import { wholeNumber, withExamples } from '../shared/program.ts'
+import { Option } from 'commander'
+import { type Output, pairs } from '../shared/output.ts'
+import { type Command, wholeNumber } from '../shared/program.ts'
 import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from './authority.ts'
 
 const authorityModule = () => import('./authority.ts')
@@ -39,80 +39,67 @@ export function addAuthorityCommands(program: Command): void {
   const authority = program
     .command('authority')
     .description('certificates and membership: issue, admit, renew, end, revoke')
-  withExamples(authority, 'mupib authority revoke auditor --reason "key lost"', 'mupib authority renew bank')
+  authority.examples('mupib authority revoke auditor --reason "key lost"', 'mupib authority renew bank')
   addRevoke(authority)
   addMembership(authority)
   addCertificates(authority)
 }
 
 function addRevoke(authority: Command): void {
-  withExamples(
-    placed(authority.command('revoke <certificate>'))
-      .description('revoke a key, named by a PEM file, its party, or the fingerprint of a member')
-      .requiredOption('--reason <text>', 'why, in words; it stands on the ledger')
-      .action(async (certificate: string, options: PlaceOptions & { reason: string }, command: Command) => {
-        const output = outputOf(command)
-        const { revoke } = await authorityModule()
-        output.result(await revoke(asking(output, options), certificate, options.reason), shown)
-      }),
-    'mupib authority revoke auditor --reason "key lost"',
-    'mupib authority revoke vendor.pem --reason "sold twice"',
-  )
+  placed(authority.command('revoke <certificate>'))
+    .description('revoke a key, named by a PEM file, its party, or the fingerprint of a member')
+    .requiredOption('--reason <text>', 'why, in words; it stands on the ledger')
+    .examples(
+      'mupib authority revoke auditor --reason "key lost"',
+      'mupib authority revoke vendor.pem --reason "sold twice"',
+    )
+    .does(async (output, certificate: string, options: PlaceOptions & { reason: string }) => {
+      const { revoke } = await authorityModule()
+      output.result(await revoke(asking(output, options), certificate, options.reason), shown)
+    })
 }
 
 function addMembership(authority: Command): void {
-  withExamples(
-    placed(authority.command('admit <certificate>'))
-      .description('admit a bank or an auditor by its certificate (PEM)')
-      .option('--role <role>', 'bank or auditor, as a check: the certificate says it')
-      .option('--name <name>', 'its name, as a check: the certificate says it')
-      .option('--token-value <amount>', 'what a token of a new bank is worth, in minor units')
-      .action(async (certificate: string, options: PlaceOptions & AdmitOptions, command: Command) => {
-        const output = outputOf(command)
-        const { admit } = await authorityModule()
-        output.result(await admit(asking(output, options), certificate, options), shown)
-      }),
-    'mupib authority admit second-bank/certificate.pem --role bank --name second-bank --token-value 1',
-  )
-  withExamples(
-    placed(authority.command('end <name>'))
-      .description('end the membership of a bank or an auditor, for good')
-      .action(async (name: string, options: PlaceOptions, command: Command) => {
-        const output = outputOf(command)
-        const { end } = await authorityModule()
-        output.result(await end(asking(output, options), name), shown)
-      }),
-    'mupib authority end auditor',
-  )
+  placed(authority.command('admit <certificate>'))
+    .description('admit a bank or an auditor by its certificate (PEM)')
+    .option('--role <role>', 'bank or auditor, as a check: the certificate says it')
+    .option('--name <name>', 'its name, as a check: the certificate says it')
+    .option('--token-value <amount>', 'what a token of a new bank is worth, in minor units')
+    .examples('mupib authority admit second-bank/certificate.pem --role bank --name second-bank --token-value 1')
+    .does(async (output, certificate: string, options: PlaceOptions & AdmitOptions) => {
+      const { admit } = await authorityModule()
+      output.result(await admit(asking(output, options), certificate, options), shown)
+    })
+  placed(authority.command('end <name>'))
+    .description('end the membership of a bank or an auditor, for good')
+    .examples('mupib authority end auditor')
+    .does(async (output, name: string, options: PlaceOptions) => {
+      const { end } = await authorityModule()
+      output.result(await end(asking(output, options), name), shown)
+    })
 }
 
 function addCertificates(authority: Command): void {
   const days = (text: string): number => wholeNumber(1, 36_500)(text)
-  withExamples(
-    placed(authority.command('renew <name>'))
-      .description('issue a bank or an auditor a new certificate for its key, and put it on the ledger')
-      .option('--days <n>', 'how long it is valid', days, 730)
-      .option('--out <file>', "where the certificate goes (default: the authority's folder)")
-      .action(async (name: string, options: PlaceOptions & RenewOptions, command: Command) => {
-        const output = outputOf(command)
-        const { renew } = await authorityModule()
-        output.result(await renew(asking(output, options), name, options), shown)
-      }),
-    'mupib authority renew bank --out .mupib/bank/certificate.pem',
-  )
+  placed(authority.command('renew <name>'))
+    .description('issue a bank or an auditor a new certificate for its key, and put it on the ledger')
+    .option('--days <n>', 'how long it is valid', days, 730)
+    .option('--out <file>', "where the certificate goes (default: the authority's folder)")
+    .examples('mupib authority renew bank --out .mupib/bank/certificate.pem')
+    .does(async (output, name: string, options: PlaceOptions & RenewOptions) => {
+      const { renew } = await authorityModule()
+      output.result(await renew(asking(output, options), name, options), shown)
+    })
   const roles = ['bank', 'auditor', 'vendor', 'user', 'validator']
-  withExamples(
-    placed(authority.command('issue <name>'))
-      .description('issue a certificate into a folder, with a new key unless one is given; nothing goes to the ledger')
-      .addOption(new Option('--role <role>', 'of whom').choices(roles).makeOptionMandatory())
-      .requiredOption('--out <dir>', 'folder for certificate.pem and key.json')
-      .option('--public-key <hex>', 'the Ed25519 key to certify')
-      .option('--days <n>', 'how long it is valid', days, 730)
-      .action(async (name: string, options: PlaceOptions & IssueOptions, command: Command) => {
-        const output = outputOf(command)
-        const { issue } = await authorityModule()
-        output.result(await issue(placeOf(output, options), name, options), shown)
-      }),
-    'mupib authority issue second-bank --role bank --out ./second-bank',
-  )
+  placed(authority.command('issue <name>'))
+    .description('issue a certificate into a folder, with a new key unless one is given; nothing goes to the ledger')
+    .addOption(new Option('--role <role>', 'of whom').choices(roles).makeOptionMandatory())
+    .requiredOption('--out <dir>', 'folder for certificate.pem and key.json')
+    .option('--public-key <hex>', 'the Ed25519 key to certify')
+    .option('--days <n>', 'how long it is valid', days, 730)
+    .examples('mupib authority issue second-bank --role bank --out ./second-bank')
+    .does(async (output, name: string, options: PlaceOptions & IssueOptions) => {
+      const { issue } = await authorityModule()
+      output.result(await issue(placeOf(output, options), name, options), shown)
+    })
 }

@@ -1,8 +1,7 @@
 // The commands `bank open|accounts|deposit|statement|books`: accounts and what moved on them.
 import { randomUUID } from 'node:crypto'
-import type { Command } from 'commander'
-import { type Column, outputOf, pairs, short, table } from '../shared/output.ts'
-import { withExamples } from '../shared/program.ts'
+import { type Column, pairs, short, table } from '../shared/output.ts'
+import type { Command } from '../shared/program.ts'
 import type { AccountJson, StatementOfJson, StatementRowJson } from './json.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
@@ -34,94 +33,77 @@ export function addAccountCommands(bank: Command): void {
 }
 
 function addOpen(bank: Command): void {
-  withExamples(
-    bank
-      .command('open <user>')
-      .description('open an account for a user, a vendor or an auditor of this network, or for a certificate file')
-      .action(async (user: string, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const [{ certificateOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
-        const certificate = Buffer.from(certificateOf(output.dir, user).der).toString('base64')
-        await withBank(output, async operations => {
-          const { account } = await operations.open(certificate)
-          output.result(account, ({ name, role, balance }) => `account of ${role} ${name}, balance ${balance}`)
-        })
-      }),
-    'mupib bank open alice',
-    'mupib bank open vendors/kiosk',
-    'mupib bank open certificate-of-alice.pem',
-  )
-  withExamples(
-    bank
-      .command('accounts')
-      .description('all accounts with their balances')
-      .action(async (_options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { withBank } = await operationsModule()
-        await withBank(output, async operations => {
-          output.result((await operations.accounts()).accounts, rows => table(rows, accountColumns, 'no accounts'))
-        })
-      }),
-    'mupib bank accounts',
-  )
+  bank
+    .command('open <user>')
+    .description('open an account for a user, a vendor or an auditor of this network, or for a certificate file')
+    .examples('mupib bank open alice', 'mupib bank open vendors/kiosk', 'mupib bank open certificate-of-alice.pem')
+    .does(async (output, user: string) => {
+      const [{ certificateOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const certificate = Buffer.from(certificateOf(output.dir, user).der).toString('base64')
+      await withBank(output, async operations => {
+        const { account } = await operations.open(certificate)
+        output.result(account, ({ name, role, balance }) => `account of ${role} ${name}, balance ${balance}`)
+      })
+    })
+  bank
+    .command('accounts')
+    .description('all accounts with their balances')
+    .examples('mupib bank accounts')
+    .does(async output => {
+      const { withBank } = await operationsModule()
+      await withBank(output, async operations => {
+        output.result((await operations.accounts()).accounts, rows => table(rows, accountColumns, 'no accounts'))
+      })
+    })
 }
 
 function addDeposit(bank: Command): void {
-  withExamples(
-    bank
-      .command('deposit <user> <amount>')
-      .description('book money that came in, in minor units; the same reference is booked once')
-      .option('--reference <text>', 'what names the deposit (default: a new name)')
-      .action(async (user: string, amount: string, options: { reference?: string }, command: Command) => {
-        const output = outputOf(command)
-        const [{ accountOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
-        const account = accountOf(output.dir, user)
-        const reference = options.reference ?? randomUUID()
-        await withBank(output, async operations => {
-          const deposited = await operations.deposit(account, amount, reference)
-          output.result(
-            { ...deposited.account, reference },
-            ({ name, balance }) => `the account of ${name} holds ${balance}`,
-          )
-        })
-      }),
-    'mupib bank deposit alice 5000',
-    'mupib bank deposit alice 5000 --reference "transfer of 12 March"',
-  )
+  bank
+    .command('deposit <user> <amount>')
+    .description('book money that came in, in minor units; the same reference is booked once')
+    .option('--reference <text>', 'what names the deposit (default: a new name)')
+    .examples('mupib bank deposit alice 5000', 'mupib bank deposit alice 5000 --reference "transfer of 12 March"')
+    .does(async (output, user: string, amount: string, options: { reference?: string }) => {
+      const [{ accountOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const account = accountOf(output.dir, user)
+      const reference = options.reference ?? randomUUID()
+      await withBank(output, async operations => {
+        const deposited = await operations.deposit(account, amount, reference)
+        output.result(
+          { ...deposited.account, reference },
+          ({ name, balance }) => `the account of ${name} holds ${balance}`,
+        )
+      })
+    })
 }
 
 function addStatement(bank: Command): void {
-  withExamples(
-    bank
-      .command('statement [user]')
-      .description('what moved on an account, with its running balance; without a user, on every account')
-      .option('--csv', 'as CSV')
-      .action(async (user: string | undefined, options: { csv?: boolean }, command: Command) => {
-        const output = outputOf(command)
-        const [{ accountOf }, { withBank }, { statementToCsv, statementsToCsv }] = await Promise.all([
-          argumentsModule(),
-          operationsModule(),
-          import('./json.ts'),
-        ])
-        const account = user === undefined ? undefined : accountOf(output.dir, user)
-        await withBank(output, async operations => {
-          if (account !== undefined) {
-            const statement = await operations.statement(account)
-            if (options.csv === true) process.stdout.write(statementToCsv(statement))
-            else output.result(statement, statementText)
-            return
-          }
-          const { accounts } = await operations.accounts()
-          const statements: StatementOfJson[] = []
-          for (const { key } of accounts) statements.push(await operations.statement(key))
-          if (options.csv === true) process.stdout.write(statementsToCsv(statements))
-          else
-            output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(statementText).join('\n\n')))
-        })
-      }),
-    'mupib bank statement alice',
-    'mupib bank statement alice --csv > alice.csv',
-  )
+  bank
+    .command('statement [user]')
+    .description('what moved on an account, with its running balance; without a user, on every account')
+    .option('--csv', 'as CSV')
+    .examples('mupib bank statement alice', 'mupib bank statement alice --csv > alice.csv')
+    .does(async (output, user: string | undefined, options: { csv?: boolean }) => {
+      const [{ accountOf }, { withBank }, { statementToCsv, statementsToCsv }] = await Promise.all([
+        argumentsModule(),
+        operationsModule(),
+        import('./json.ts'),
+      ])
+      const account = user === undefined ? undefined : accountOf(output.dir, user)
+      await withBank(output, async operations => {
+        if (account !== undefined) {
+          const statement = await operations.statement(account)
+          if (options.csv === true) process.stdout.write(statementToCsv(statement))
+          else output.result(statement, statementText)
+          return
+        }
+        const { accounts } = await operations.accounts()
+        const statements: StatementOfJson[] = []
+        for (const { key } of accounts) statements.push(await operations.statement(key))
+        if (options.csv === true) process.stdout.write(statementsToCsv(statements))
+        else output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(statementText).join('\n\n')))
+      })
+    })
 }
 
 const statementText = ({ account, rows }: StatementOfJson): string =>
@@ -158,19 +140,16 @@ function booksText({ entries, accounts, own, check, outstandingTokens }: BooksSh
 }
 
 function addBooks(bank: Command): void {
-  withExamples(
-    bank
-      .command('books')
-      .description("the bank's whole position, checked against its journal; exit 1 where it does not hold")
-      .action(async (_options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { withBank } = await operationsModule()
-        await withBank(output, async operations => {
-          const books = (await operations.books()) as unknown as BooksShown
-          output.result(books, booksText)
-          if (!books.check.holds) process.exitCode = 1
-        })
-      }),
-    'mupib bank books',
-  )
+  bank
+    .command('books')
+    .description("the bank's whole position, checked against its journal; exit 1 where it does not hold")
+    .examples('mupib bank books')
+    .does(async output => {
+      const { withBank } = await operationsModule()
+      await withBank(output, async operations => {
+        const books = (await operations.books()) as unknown as BooksShown
+        output.result(books, booksText)
+        if (!books.check.holds) process.exitCode = 1
+      })
+    })
 }

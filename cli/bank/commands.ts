@@ -1,8 +1,7 @@
 // The commands `bank …`. They call the running service, or do the work here if none is running.
-import type { Command } from 'commander'
 import { limits } from '../../proto/limits.ts'
-import { type Output, outputOf, pairs, short, table } from '../shared/output.ts'
-import { wholeNumber, withExamples } from '../shared/program.ts'
+import { type Output, pairs, short, table } from '../shared/output.ts'
+import { type Command, wholeNumber } from '../shared/program.ts'
 import { addAccountCommands } from './account-commands.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
@@ -25,14 +24,12 @@ async function serve(output: Output, options: { recover?: boolean }): Promise<vo
 /** Adds `bank` with its subcommands. */
 export function addBankCommands(program: Command): void {
   const bank = program.command('bank').description('accounts and tokens: issue, publish, take back')
-  withExamples(
-    bank
-      .command('serve')
-      .description('run the bank until Ctrl-C')
-      .option('--recover', 'go on from the ledger where the store is an old copy')
-      .action((options: { recover?: boolean }, command: Command) => serve(outputOf(command), options)),
-    'mupib bank serve --dir .mupib',
-  )
+  bank
+    .command('serve')
+    .description('run the bank until Ctrl-C')
+    .option('--recover', 'go on from the ledger where the store is an old copy')
+    .examples('mupib bank serve --dir .mupib')
+    .does((output, options: { recover?: boolean }) => serve(output, options))
   addAccountCommands(bank)
   addIssue(bank)
   addPublish(bank)
@@ -42,155 +39,135 @@ export function addBankCommands(program: Command): void {
 }
 
 function addIssue(bank: Command): void {
-  withExamples(
-    bank
-      .command('issue <user>')
-      .description('issue tokens for the money of an account, named by its public key or by its user')
-      .requiredOption('--count <n>', 'how many tokens', wholeNumber(1, limits.publicationTokens))
-      .option('--order <id>', 'what names the order, 32 hex characters; the same is issued once (default: a new one)')
-      .option('--publish', 'publish them as well, and print the tokens once that is final')
-      .action(async (user: string, options: { count: number; order?: string; publish?: boolean }, command: Command) => {
-        const output = outputOf(command)
-        const [{ accountOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
-        const { count, order } = options
-        const request = { holder: accountOf(output.dir, user), count, ...(order === undefined ? {} : { order }) }
-        await withBank(output, async operations => {
-          if (options.publish === true) {
-            const handed = await operations.issueFinal(request)
-            output.result(handed, ({ publication }) => `${options.count} tokens in publication ${publication}, final`)
-          } else {
-            const issued = await operations.issue(request)
-            output.result(
-              issued,
-              ({ publication }) => `${options.count} tokens in publication ${publication}, not published yet`,
-            )
-          }
-        })
-      }),
-    'mupib bank issue alice --count 100',
-    'mupib bank issue 5d1e…(64 hex characters) --count 100 --publish > tokens.json',
-  )
+  bank
+    .command('issue <user>')
+    .description('issue tokens for the money of an account, named by its public key or by its user')
+    .requiredOption('--count <n>', 'how many tokens', wholeNumber(1, limits.publicationTokens))
+    .option('--order <id>', 'what names the order, 32 hex characters; the same is issued once (default: a new one)')
+    .option('--publish', 'publish them as well, and print the tokens once that is final')
+    .examples(
+      'mupib bank issue alice --count 100',
+      'mupib bank issue 5d1e…(64 hex characters) --count 100 --publish > tokens.json',
+    )
+    .does(async (output, user: string, options: { count: number; order?: string; publish?: boolean }) => {
+      const [{ accountOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const { count, order } = options
+      const request = { holder: accountOf(output.dir, user), count, ...(order === undefined ? {} : { order }) }
+      await withBank(output, async operations => {
+        if (options.publish === true) {
+          const handed = await operations.issueFinal(request)
+          output.result(handed, ({ publication }) => `${options.count} tokens in publication ${publication}, final`)
+        } else {
+          const issued = await operations.issue(request)
+          output.result(
+            issued,
+            ({ publication }) => `${options.count} tokens in publication ${publication}, not published yet`,
+          )
+        }
+      })
+    })
 }
 
 function addPublish(bank: Command): void {
-  withExamples(
-    bank
-      .command('publish')
-      .description('publish what was issued, and wait until it is final')
-      .action(async (_options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { withBank } = await operationsModule()
-        await withBank(output, async operations => {
-          output.result(await operations.publish(), ({ published }) =>
-            Array.isArray(published) && published.length > 0
-              ? `final: publication ${published.join(', ')}`
-              : 'nothing was left to publish',
-          )
-        })
-      }),
-    'mupib bank publish',
-  )
-  withExamples(
-    bank
-      .command('tokens <publication>')
-      .description('the tokens of a final publication, with its proof, for their holders')
-      .option('--holder <user>', 'only those of this user or public key')
-      .action(async (publication: string, options: { holder?: string }, command: Command) => {
-        const output = outputOf(command)
-        const [{ accountOf, numberOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
-        const holder = options.holder === undefined ? undefined : accountOf(output.dir, options.holder)
-        await withBank(output, async operations => {
-          const handed = await operations.tokens(numberOf(publication, 'publication'), holder)
-          output.result(handed, ({ tokens }) => `${(tokens as unknown[]).length} tokens; --json prints them`)
-        })
-      }),
-    'mupib bank tokens 12 --json > tokens.json',
-  )
+  bank
+    .command('publish')
+    .description('publish what was issued, and wait until it is final')
+    .examples('mupib bank publish')
+    .does(async output => {
+      const { withBank } = await operationsModule()
+      await withBank(output, async operations => {
+        output.result(await operations.publish(), ({ published }) =>
+          Array.isArray(published) && published.length > 0
+            ? `final: publication ${published.join(', ')}`
+            : 'nothing was left to publish',
+        )
+      })
+    })
+  bank
+    .command('tokens <publication>')
+    .description('the tokens of a final publication, with its proof, for their holders')
+    .option('--holder <user>', 'only those of this user or public key')
+    .examples('mupib bank tokens 12 --json > tokens.json')
+    .does(async (output, publication: string, options: { holder?: string }) => {
+      const [{ accountOf, numberOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const holder = options.holder === undefined ? undefined : accountOf(output.dir, options.holder)
+      await withBank(output, async operations => {
+        const handed = await operations.tokens(numberOf(publication, 'publication'), holder)
+        output.result(handed, ({ tokens }) => `${(tokens as unknown[]).length} tokens; --json prints them`)
+      })
+    })
 }
 
 function addReturn(bank: Command): void {
-  withExamples(
-    bank
-      .command('return <file>')
-      .description('take unspent tokens back: a file of tokens, signed by their holder')
-      .action(async (file: string, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const [{ readReturn }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
-        const given = readReturn(file)
-        await withBank(output, async operations => {
-          const back = await operations.takeBack(given)
-          output.result(back, ({ refundedTokens, tokens, balance }) => {
-            const rows = tokens as { serial: string; verdict: string; reason: string }[]
-            const lines = table(rows, [
-              { head: 'serial', cell: row => row.serial },
-              { head: 'verdict', cell: row => row.verdict },
-              { head: 'reason', cell: row => row.reason },
-            ])
-            return `${lines}\n${refundedTokens} of ${rows.length} taken back; the account holds ${balance}`
-          })
+  bank
+    .command('return <file>')
+    .description('take unspent tokens back: a file of tokens, signed by their holder')
+    .examples('mupib bank return tokens-of-alice.json')
+    .does(async (output, file: string) => {
+      const [{ readReturn }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const given = readReturn(file)
+      await withBank(output, async operations => {
+        const back = await operations.takeBack(given)
+        output.result(back, ({ refundedTokens, tokens, balance }) => {
+          const rows = tokens as { serial: string; verdict: string; reason: string }[]
+          const lines = table(rows, [
+            { head: 'serial', cell: row => row.serial },
+            { head: 'verdict', cell: row => row.verdict },
+            { head: 'reason', cell: row => row.reason },
+          ])
+          return `${lines}\n${refundedTokens} of ${rows.length} taken back; the account holds ${balance}`
         })
-      }),
-    'mupib bank return tokens-of-alice.json',
-  )
+      })
+    })
 }
 
 function addRedeem(bank: Command): void {
-  withExamples(
-    bank
-      .command('redeem <file>')
-      .description("pay an auditor for consumed tokens, against the ledger's answers to its blocks; - reads stdin")
-      .action(async (file: string, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const [{ readAnswers }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
-        const answers = readAnswers(file)
-        await withBank(output, async operations => {
-          output.result(await operations.redeem(answers), ({ results, balance }) => {
-            const rows = results as { record: string; user: string; tokens: number; amount: string; state: string }[]
-            const lines = table(rows, [
-              { head: 'record', cell: row => short(row.record) },
-              { head: 'user', cell: row => short(row.user) },
-              { head: 'tokens', cell: row => row.tokens, right: true },
-              { head: 'amount', cell: row => row.amount, right: true },
-              { head: 'state', cell: row => row.state },
-            ])
-            return `${lines}\nthe auditor's account holds ${balance}`
-          })
+  bank
+    .command('redeem <file>')
+    .description("pay an auditor for consumed tokens, against the ledger's answers to its blocks; - reads stdin")
+    .examples('mupib bank redeem answers.json', 'echo \'{"answers":["0a…"]}\' | mupib bank redeem -')
+    .does(async (output, file: string) => {
+      const [{ readAnswers }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const answers = readAnswers(file)
+      await withBank(output, async operations => {
+        output.result(await operations.redeem(answers), ({ results, balance }) => {
+          const rows = results as { record: string; user: string; tokens: number; amount: string; state: string }[]
+          const lines = table(rows, [
+            { head: 'record', cell: row => short(row.record) },
+            { head: 'user', cell: row => short(row.user) },
+            { head: 'tokens', cell: row => row.tokens, right: true },
+            { head: 'amount', cell: row => row.amount, right: true },
+            { head: 'state', cell: row => row.state },
+          ])
+          return `${lines}\nthe auditor's account holds ${balance}`
         })
-      }),
-    'mupib bank redeem answers.json',
-    'echo \'{"answers":["0a…"]}\' | mupib bank redeem -',
-  )
+      })
+    })
 }
 
 function addReading(bank: Command): void {
-  withExamples(
-    bank
-      .command('proof <publication>')
-      .description('proof that a publication is final, by its number or by the serial of one of its tokens')
-      .action(async (publication: string, _options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const [{ publicationOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
-        const number = publicationOf(publication)
-        await withBank(output, async operations => {
-          output.result(await operations.proof(number), proof => JSON.stringify(proof, undefined, 2))
-        })
-      }),
-    'mupib bank proof 12 > proof.json && mupib verify proof.json --genesis .mupib/genesis.json',
-  )
-  withExamples(
-    bank
-      .command('status')
-      .description('what the bank has issued and published')
-      .action(async (_options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { withBank } = await operationsModule()
-        await withBank(output, async operations => {
-          const [status, publications] = await Promise.all([operations.status(), operations.publications()])
-          output.result({ ...status, list: publications }, () => statusText(status, publications as never))
-        })
-      }),
-    'mupib bank status',
-  )
+  bank
+    .command('proof <publication>')
+    .description('proof that a publication is final, by its number or by the serial of one of its tokens')
+    .examples('mupib bank proof 12 > proof.json && mupib verify proof.json --genesis .mupib/genesis.json')
+    .does(async (output, publication: string) => {
+      const [{ publicationOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const number = publicationOf(publication)
+      await withBank(output, async operations => {
+        output.result(await operations.proof(number), proof => JSON.stringify(proof, undefined, 2))
+      })
+    })
+  bank
+    .command('status')
+    .description('what the bank has issued and published')
+    .examples('mupib bank status')
+    .does(async output => {
+      const { withBank } = await operationsModule()
+      await withBank(output, async operations => {
+        const [status, publications] = await Promise.all([operations.status(), operations.publications()])
+        output.result({ ...status, list: publications }, () => statusText(status, publications as never))
+      })
+    })
 }
 
 function statusText(status: Record<string, unknown>, publications: readonly PublicationRow[]): string {

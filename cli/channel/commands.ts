@@ -1,6 +1,6 @@
 // The commands `channel …`: a channel with a vendor, from its opening to its settlement.
 
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import { type LockSuiteName, lockSuites } from '../../proto/channel/terms.ts'
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
@@ -8,8 +8,8 @@ import { isoTime } from '../../proto/time.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
 import { durationMs, ratePerSecond } from '../shared/durations.ts'
 import { exitCodes } from '../shared/errors.ts'
-import { type Output, outputOf, pairs, short, table } from '../shared/output.ts'
-import { wholeNumber, withExamples } from '../shared/program.ts'
+import { type Output, pairs, short, table } from '../shared/output.ts'
+import { type Command, wholeNumber } from '../shared/program.ts'
 import { channelLimits } from './limits.ts'
 import type { VendorChannelJson } from './operations.ts'
 import type { Paid, Progress } from './paying.ts'
@@ -49,51 +49,48 @@ interface OpenOptions extends UserOptions {
 
 function addOpen(channel: Command): void {
   const suites = Object.keys(lockSuites) as LockSuiteName[]
-  withExamples(
-    chosen(
-      channel.command('open').description('open a channel: the bank holds money for all its payments until it ends'),
+  chosen(channel.command('open').description('open a channel: the bank holds money for all its payments until it ends'))
+    .option('--vendor <vendor>', 'its name in services.json, NAME@ADDRESS, or its address alone')
+    .option(
+      '--payments <n>',
+      'how many there may be (default: 1000, or as many as the vendor takes)',
+      wholeNumber(1, limits.channelPayments),
     )
-      .option('--vendor <vendor>', 'its name in services.json, NAME@ADDRESS, or its address alone')
-      .option(
-        '--payments <n>',
-        'how many there may be (default: 1000, or as many as the vendor takes)',
-        wholeNumber(1, limits.channelPayments),
+    .option('--unit <amount>', 'money of one payment, in minor units (default: what the vendor asks)')
+    .addOption(new Option('--suite <name>', 'how signatures are locked').choices(suites).default('schnorr'))
+    .addOption(
+      new Option('--expires <time>', 'when it ends by itself').argParser(durationMs).default(86_400_000, '24h'),
+    )
+    .option('--window <time>', 'how long the vendor may answer a close (default: what it asks)', durationMs)
+    .option('--channel <channel>', 'go on with one whose opening was interrupted')
+    .examples(
+      'mupib channel open --vendor kiosk --payments 10000 --user alice',
+      'mupib channel open --vendor kiosk --payments 600 --unit 2 --expires 2h --window 1m --user alice',
+    )
+    .does(async (output, options: OpenOptions) => {
+      const { openChannel } = await operationsModule()
+      const whose = { dir: output.dir, user: options.user }
+      const { channel, vendor, payments, unit, suite, expires, window } = options
+      if ((channel === undefined) === (vendor === undefined)) {
+        const { MupibError } = await import('../../proto/errors.ts')
+        throw new MupibError('usage', 'with whom? --vendor NAME, or --channel for one that was begun')
+      }
+      output.progress('the vendor accepts, the bank holds the money, the ledger opens the channel')
+      const opened = await openChannel(
+        whose,
+        channel !== undefined
+          ? { channel }
+          : {
+              vendor: vendor!,
+              payments,
+              suite,
+              expiresInMs: expires,
+              ...(unit === undefined ? {} : { unit: parseAmount(unit) }),
+              ...(window === undefined ? {} : { windowMs: window }),
+            },
       )
-      .option('--unit <amount>', 'money of one payment, in minor units (default: what the vendor asks)')
-      .addOption(new Option('--suite <name>', 'how signatures are locked').choices(suites).default('schnorr'))
-      .addOption(
-        new Option('--expires <time>', 'when it ends by itself').argParser(durationMs).default(86_400_000, '24h'),
-      )
-      .option('--window <time>', 'how long the vendor may answer a close (default: what it asks)', durationMs)
-      .option('--channel <channel>', 'go on with one whose opening was interrupted')
-      .action(async (options: OpenOptions, command: Command) => {
-        const output = outputOf(command)
-        const { openChannel } = await operationsModule()
-        const whose = { dir: output.dir, user: options.user }
-        const { channel, vendor, payments, unit, suite, expires, window } = options
-        if ((channel === undefined) === (vendor === undefined)) {
-          const { MupibError } = await import('../../proto/errors.ts')
-          throw new MupibError('usage', 'with whom? --vendor NAME, or --channel for one that was begun')
-        }
-        output.progress('the vendor accepts, the bank holds the money, the ledger opens the channel')
-        const opened = await openChannel(
-          whose,
-          channel !== undefined
-            ? { channel }
-            : {
-                vendor: vendor!,
-                payments,
-                suite,
-                expiresInMs: expires,
-                ...(unit === undefined ? {} : { unit: parseAmount(unit) }),
-                ...(window === undefined ? {} : { windowMs: window }),
-              },
-        )
-        output.result(shownJson(opened), () => channelText(opened))
-      }),
-    'mupib channel open --vendor kiosk --payments 10000 --user alice',
-    'mupib channel open --vendor kiosk --payments 600 --unit 2 --expires 2h --window 1m --user alice',
-  )
+      output.result(shownJson(opened), () => channelText(opened))
+    })
 }
 
 interface PayOptions extends UserOptions {
@@ -105,33 +102,32 @@ interface PayOptions extends UserOptions {
 }
 
 function addPay(channel: Command): void {
-  withExamples(
-    chosen(
-      channel
-        .command('pay [channel]')
-        .description('pay unit by unit, each one for the unit that comes for it; Ctrl-C ends it in order'),
-    )
-      .option('--rate <rate>', 'how fast, such as 100/s (default: as fast as units come)', ratePerSecond)
-      .option('--for <time>', 'how long, such as 60s', durationMs)
-      .option('--count <n>', 'how many payments', wholeNumber(1, limits.channelPayments))
-      .option('--ahead <n>', 'units paid before they came: what is at risk', wholeNumber(1, channelLimits.ahead), 1)
-      .option('--out <file>', 'write the pieces of a file that the vendor sells there')
-      .action(async (given: string | undefined, options: PayOptions, command: Command) => {
-        const output = outputOf(command)
-        const { payChannel } = await operationsModule()
-        const { user, rate, for: forMs, count, ahead, out } = options
-        const asked = { rate, seconds: forMs === undefined ? undefined : forMs / 1000, count, ahead, out }
-        const line = liveLine(output)
-        const paid = await payChannel({ dir: output.dir, user }, given, asked, progress =>
-          line.show(progressText(progress)),
-        )
-        line.end()
-        output.result(paid, paidText)
-        if (paid.ended !== null) process.exitCode = exitCodes.refused
-      }),
-    'mupib channel pay --rate 100/s --for 60s --user alice',
-    'mupib channel pay 5d1e --count 500 --ahead 16 --out film.mp4 --user alice',
+  chosen(
+    channel
+      .command('pay [channel]')
+      .description('pay unit by unit, each one for the unit that comes for it; Ctrl-C ends it in order'),
   )
+    .option('--rate <rate>', 'how fast, such as 100/s (default: as fast as units come)', ratePerSecond)
+    .option('--for <time>', 'how long, such as 60s', durationMs)
+    .option('--count <n>', 'how many payments', wholeNumber(1, limits.channelPayments))
+    .option('--ahead <n>', 'units paid before they came: what is at risk', wholeNumber(1, channelLimits.ahead), 1)
+    .option('--out <file>', 'write the pieces of a file that the vendor sells there')
+    .examples(
+      'mupib channel pay --rate 100/s --for 60s --user alice',
+      'mupib channel pay 5d1e --count 500 --ahead 16 --out film.mp4 --user alice',
+    )
+    .does(async (output, given: string | undefined, options: PayOptions) => {
+      const { payChannel } = await operationsModule()
+      const { user, rate, for: forMs, count, ahead, out } = options
+      const asked = { rate, seconds: forMs === undefined ? undefined : forMs / 1000, count, ahead, out }
+      const line = liveLine(output)
+      const paid = await payChannel({ dir: output.dir, user }, given, asked, progress =>
+        line.show(progressText(progress)),
+      )
+      line.end()
+      output.result(paid, paidText)
+      if (paid.ended !== null) process.exitCode = exitCodes.refused
+    })
 }
 
 const progressText = ({ paid, served, perSecond, seconds, spent, left }: Progress): string =>
@@ -166,32 +162,29 @@ interface CloseOptions extends UserOptions {
 }
 
 function addClose(channel: Command): void {
-  withExamples(
-    chosen(
-      channel
-        .command('close [channel]')
-        .description('end a channel: the vendor gets what was paid, the rest comes back'),
-    )
-      .option('--alone', 'without the vendor; it may show more payments until the window ends')
-      .option('--wait', 'until the ledger has settled it')
-      .option('--vendor <name>', 'as this vendor, whose till runs: without the client, with what it was paid')
-      .action(async (given: string | undefined, options: CloseOptions, command: Command) => {
-        const output = outputOf(command)
-        const { closeChannel, endVendorChannel } = await operationsModule()
-        if (options.vendor !== undefined) {
-          const ended = await endVendorChannel(output.dir, options.vendor, await channelNamed(given))
-          output.result(ended, () => vendorTable([ended]))
-          return
-        }
-        const whose = { dir: output.dir, user: options.user }
-        const { alone = false, wait = false } = options
-        const status = await closeChannel(whose, given, { alone, wait })
-        output.result(statusJson(status), () => statusText(status))
-      }),
-    'mupib channel close --user alice',
-    'mupib channel close 5d1e --alone --wait --user alice',
-    'mupib channel close 5d1e --vendor kiosk',
+  chosen(
+    channel.command('close [channel]').description('end a channel: the vendor gets what was paid, the rest comes back'),
   )
+    .option('--alone', 'without the vendor; it may show more payments until the window ends')
+    .option('--wait', 'until the ledger has settled it')
+    .option('--vendor <name>', 'as this vendor, whose till runs: without the client, with what it was paid')
+    .examples(
+      'mupib channel close --user alice',
+      'mupib channel close 5d1e --alone --wait --user alice',
+      'mupib channel close 5d1e --vendor kiosk',
+    )
+    .does(async (output, given: string | undefined, options: CloseOptions) => {
+      const { closeChannel, endVendorChannel } = await operationsModule()
+      if (options.vendor !== undefined) {
+        const ended = await endVendorChannel(output.dir, options.vendor, await channelNamed(given))
+        output.result(ended, () => vendorTable([ended]))
+        return
+      }
+      const whose = { dir: output.dir, user: options.user }
+      const { alone = false, wait = false } = options
+      const status = await closeChannel(whose, given, { alone, wait })
+      output.result(statusJson(status), () => statusText(status))
+    })
 }
 
 async function channelNamed(given: string | undefined): Promise<string> {
@@ -230,36 +223,35 @@ const channelText = (shown: ClientChannelShown): string =>
   ])
 
 function addShow(channel: Command): void {
-  withExamples(
-    chosen(
-      channel.command('show [channel]').description("a wallet's channels; one of them with both parties' reputations"),
-    )
-      .option('--vendor <name>', 'the channels of this vendor, whose till runs, instead')
-      .action(async (given: string | undefined, options: UserOptions & { vendor?: string }, command: Command) => {
-        const output = outputOf(command)
-        const { showChannel, showChannels, vendorChannels } = await operationsModule()
-        if (options.vendor !== undefined) {
-          const channels = await vendorChannels(output.dir, options.vendor)
-          output.result(channels, vendorTable)
-          return
-        }
-        const whose = { dir: output.dir, user: options.user }
-        if (given === undefined) {
-          const shown = await showChannels(whose)
-          output.result(shown.map(shownJson), () => channelsTable(shown))
-          return
-        }
-        const { reputations, ...shown } = await showChannel(whose, given)
-        output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () =>
-          reputations
-            ? `${channelText(shown)}\nreputation  client ${reputations.client.reputation}, vendor ${reputations.vendor.reputation}`
-            : channelText(shown),
-        )
-      }),
-    'mupib channel show --user alice',
-    'mupib channel show 5d1e --user alice',
-    'mupib channel show --vendor kiosk',
+  chosen(
+    channel.command('show [channel]').description("a wallet's channels; one of them with both parties' reputations"),
   )
+    .option('--vendor <name>', 'the channels of this vendor, whose till runs, instead')
+    .examples(
+      'mupib channel show --user alice',
+      'mupib channel show 5d1e --user alice',
+      'mupib channel show --vendor kiosk',
+    )
+    .does(async (output, given: string | undefined, options: UserOptions & { vendor?: string }) => {
+      const { showChannel, showChannels, vendorChannels } = await operationsModule()
+      if (options.vendor !== undefined) {
+        const channels = await vendorChannels(output.dir, options.vendor)
+        output.result(channels, vendorTable)
+        return
+      }
+      const whose = { dir: output.dir, user: options.user }
+      if (given === undefined) {
+        const shown = await showChannels(whose)
+        output.result(shown.map(shownJson), () => channelsTable(shown))
+        return
+      }
+      const { reputations, ...shown } = await showChannel(whose, given)
+      output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () =>
+        reputations
+          ? `${channelText(shown)}\nreputation  client ${reputations.client.reputation}, vendor ${reputations.vendor.reputation}`
+          : channelText(shown),
+      )
+    })
 }
 
 const vendorTable = (rows: readonly VendorChannelJson[]): string =>

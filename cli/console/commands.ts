@@ -1,9 +1,8 @@
 // `console`: shows a network in the browser.
 import { join } from 'node:path'
-import type { Command } from 'commander'
 import { aborted, interruptible } from '../shared/interrupt.ts'
-import { outputOf, pairs } from '../shared/output.ts'
-import { wholeNumber, withExamples } from '../shared/program.ts'
+import { pairs } from '../shared/output.ts'
+import { type Command, wholeNumber } from '../shared/program.ts'
 import type { WatchedValidator } from './watch.ts'
 
 const gather = (address: string, before: readonly string[]): string[] => [...before, address]
@@ -31,28 +30,24 @@ async function validatorsOf(dir: string, nodes: readonly string[]): Promise<Watc
 
 /** Adds `console`. */
 export function addConsoleCommand(program: Command): void {
-  withExamples(
-    program
-      .command('console')
-      .description('a network in the browser: watch it, look anything up, verify what validators say')
-      .option('--node <url>', 'where a validator answers; may be repeated (default: those of --dir)', gather, [])
-      .option('--genesis <file>', 'genesis file to verify by (default: that of --dir)')
-      .option('--port <port>', 'port of the page (default: the system chooses)', wholeNumber(1, 65_535), 0)
-      .action(async ({ node, genesis, port }: Options, command: Command) => {
-        const output = outputOf(command)
-        const { openConsole } = await import('./console.ts')
-        const genesisFile = genesis ?? (node.length === 0 ? join(output.dir, 'genesis.json') : undefined)
-        await interruptible(async signal => {
-          const validators = await validatorsOf(output.dir, node)
-          const dir = node.length === 0 ? output.dir : undefined
-          const { url, close } = await openConsole({ validators, genesisFile, dir, port })
-          output.result({ console: url }, () => pairs([['console', url]]))
-          output.progress('open this address in a browser on this machine; Ctrl-C ends it')
-          await aborted(signal)
-          await close()
-        })
-      }),
-    'mupib console',
-    'mupib console --node http://127.0.0.1:4080 --genesis genesis.json',
-  )
+  program
+    .command('console')
+    .description('a network in the browser: watch it, look anything up, verify what validators say')
+    .option('--node <url>', 'where a validator answers; may be repeated (default: those of --dir)', gather, [])
+    .option('--genesis <file>', 'genesis file to verify by (default: that of --dir)')
+    .option('--port <port>', 'port of the page (default: the system chooses)', wholeNumber(1, 65_535), 0)
+    .examples('mupib console', 'mupib console --node http://127.0.0.1:4080 --genesis genesis.json')
+    .does(async (output, { node, genesis, port }: Options) => {
+      const { openConsole } = await import('./console.ts')
+      const genesisFile = genesis ?? (node.length === 0 ? join(output.dir, 'genesis.json') : undefined)
+      await interruptible(async signal => {
+        const validators = await validatorsOf(output.dir, node)
+        const dir = node.length === 0 ? output.dir : undefined
+        const { url, close } = await openConsole({ validators, genesisFile, dir, port })
+        output.result({ console: url }, () => pairs([['console', url]]))
+        output.progress('open this address in a browser on this machine; Ctrl-C ends it')
+        await aborted(signal)
+        await close()
+      })
+    })
 }

@@ -1,8 +1,7 @@
 // The commands `evidence …`: proofs of misconduct as portable files.
 import { join } from 'node:path'
-import type { Command } from 'commander'
-import { outputOf, pairs, short, table, toJson } from '../shared/output.ts'
-import { withExamples } from '../shared/program.ts'
+import { pairs, short, table, toJson } from '../shared/output.ts'
+import type { Command } from '../shared/program.ts'
 import type { EvidenceItem } from './evidence.ts'
 import type { Inputs } from './make.ts'
 
@@ -39,67 +38,55 @@ export function addEvidenceCommands(program: Command): void {
   const evidence = program.command('evidence').description('who cheated: what validators and auditors keep, as files')
   const http = ['--http <address>', 'where a validator answers (default: those of --dir)'] as const
   const genesis = ['--genesis <file>', 'genesis file to check by (default: that of --dir)'] as const
-  withExamples(evidence, 'mupib evidence list')
-  withExamples(
-    evidence
-      .command('list')
-      .description('what validators and auditors have kept and what holds, each piece once')
-      .option(...http)
-      .option(...genesis)
-      .action(async (options: Options, command: Command) => {
-        const output = outputOf(command)
-        const { listEvidence } = await evidenceModule()
-        output.result(await listEvidence({ dir: output.dir, ...options }), listText)
-      }),
-    'mupib evidence list',
-    'mupib evidence list --http http://127.0.0.1:4080 --json',
-  )
-  withExamples(
-    evidence
-      .command('show <id>')
-      .description('one piece as a file that "mupib verify" checks')
-      .option(...http)
-      .option(...genesis)
-      .action(async (id: string, options: Options, command: Command) => {
-        const output = outputOf(command)
-        const { showEvidence } = await evidenceModule()
-        output.result(await showEvidence({ dir: output.dir, ...options }, id), file => toJson(file, 2))
-      }),
-    'mupib evidence show 5d1e7a > evidence.json',
-    'mupib verify evidence.json --genesis .mupib/genesis.json',
-  )
+  evidence.examples('mupib evidence list')
+  evidence
+    .command('list')
+    .description('what validators and auditors have kept and what holds, each piece once')
+    .option(...http)
+    .option(...genesis)
+    .examples('mupib evidence list', 'mupib evidence list --http http://127.0.0.1:4080 --json')
+    .does(async (output, options: Options) => {
+      const { listEvidence } = await evidenceModule()
+      output.result(await listEvidence({ dir: output.dir, ...options }), listText)
+    })
+  evidence
+    .command('show <id>')
+    .description('one piece as a file that "mupib verify" checks')
+    .option(...http)
+    .option(...genesis)
+    .examples('mupib evidence show 5d1e7a > evidence.json', 'mupib verify evidence.json --genesis .mupib/genesis.json')
+    .does(async (output, id: string, options: Options) => {
+      const { showEvidence } = await evidenceModule()
+      output.result(await showEvidence({ dir: output.dir, ...options }, id), file => toJson(file, 2))
+    })
   addMake(evidence, genesis)
 }
 
 function addMake(evidence: Command, genesis: readonly [string, string]): void {
-  withExamples(
-    evidence
-      .command('make <kind>')
-      .description(
-        'make a piece of what you have: double_selling, broken_authorization, forgery; of a channel conflicting_payments, bad_lock, contested_close',
-      )
-      .requiredOption('--out <file>', 'where the evidence goes')
-      .option('--proof <file>', 'a proof, as "mupib auditor proof" writes it')
-      .option(
-        '--authorization <file>',
-        'an authorization {content, signature}, or a sale or wallet entries that hold it',
-      )
-      .option('--other-authorization <file>', 'an authorization that contradicts it')
-      .option('--presentation <file>', 'a presentation {content, signature}, or a sale or kept payment that holds it')
-      .option('--other <file>', 'another presentation of the same payment')
-      .option('--misconduct <file>', 'what a client did in a channel {terms, material}, as a bank takes it')
-      .option('--certificate <file>', "a signer's certificate in PEM that genesis lacks (repeatable)", gather, [])
-      .option(...genesis)
-      .action(async (kind: string, { out, genesis: file, ...inputs }: MakeOptions, command: Command) => {
-        const output = outputOf(command)
-        const { makeEvidence } = await import('./make.ts')
-        const genesisFile = file ?? join(output.dir, 'genesis.json')
-        output.result(makeEvidence(kind, inputs, genesisFile, out), made => pairs(Object.entries(made)))
-      }),
-    'mupib evidence make forgery --proof proof.json --out evidence.json',
-    'mupib evidence make bad_lock --misconduct misconduct.json --out evidence.json',
-    'mupib evidence make broken_authorization --authorization history.json --proof proof.json --out evidence.json',
-    'mupib evidence make broken_authorization --authorization first.json --other-authorization second.json --out evidence.json',
-    'mupib evidence make double_selling --presentation one.json --other two.json --certificate kiosk.pem --out evidence.json',
-  )
+  evidence
+    .command('make <kind>')
+    .description(
+      'make a piece of what you have: double_selling, broken_authorization, forgery; of a channel conflicting_payments, bad_lock, contested_close',
+    )
+    .requiredOption('--out <file>', 'where the evidence goes')
+    .option('--proof <file>', 'a proof, as "mupib auditor proof" writes it')
+    .option('--authorization <file>', 'an authorization {content, signature}, or a sale or wallet entries that hold it')
+    .option('--other-authorization <file>', 'an authorization that contradicts it')
+    .option('--presentation <file>', 'a presentation {content, signature}, or a sale or kept payment that holds it')
+    .option('--other <file>', 'another presentation of the same payment')
+    .option('--misconduct <file>', 'what a client did in a channel {terms, material}, as a bank takes it')
+    .option('--certificate <file>', "a signer's certificate in PEM that genesis lacks (repeatable)", gather, [])
+    .option(...genesis)
+    .examples(
+      'mupib evidence make forgery --proof proof.json --out evidence.json',
+      'mupib evidence make bad_lock --misconduct misconduct.json --out evidence.json',
+      'mupib evidence make broken_authorization --authorization history.json --proof proof.json --out evidence.json',
+      'mupib evidence make broken_authorization --authorization first.json --other-authorization second.json --out evidence.json',
+      'mupib evidence make double_selling --presentation one.json --other two.json --certificate kiosk.pem --out evidence.json',
+    )
+    .does(async (output, kind: string, { out, genesis: file, ...inputs }: MakeOptions) => {
+      const { makeEvidence } = await import('./make.ts')
+      const genesisFile = file ?? join(output.dir, 'genesis.json')
+      output.result(makeEvidence(kind, inputs, genesisFile, out), made => pairs(Object.entries(made)))
+    })
 }

@@ -1,15 +1,15 @@
 // `key create`: creates the key of a member of a new network; only the public part is handed over.
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
 import { statOf, writeAtomic, writeKeyFile } from '../shared/files.ts'
-import { outputOf, pairs } from '../shared/output.ts'
-import { withExamples } from '../shared/program.ts'
+import { pairs } from '../shared/output.ts'
+import type { Command } from '../shared/program.ts'
 import { defaultPorts, hostText, type MemberKind, memberRoles, memberToText, parseHost } from './member-file.ts'
 
 interface KeyOptions {
@@ -52,21 +52,21 @@ function createKey(name: string, options: KeyOptions): Record<string, string> {
 /** Adds `key` with its subcommand. */
 export function addKeyCommands(program: Command): void {
   const key = program.command('key').description('keys of the members of a new network, made where they stay')
-  withExamples(
-    key
-      .command('create <name>')
-      .description('make a key, and a file with its public part for whoever makes the genesis')
-      .addOption(new Option('--role <role>', 'what it will be').choices(memberRoles).makeOptionMandatory())
-      .requiredOption(
-        '--host <host>',
-        'where others reach it: a name or an address, with :PORT if it is not the usual one',
-      )
-      .requiredOption('--out <dir>', 'folder for key.json and member.json')
-      .option('--token-value <amount>', 'what a token of a bank is worth, in minor units (default: 1)')
-      .action((name: string, options: KeyOptions, command: Command) => {
-        outputOf(command).result(createKey(name, options), created => pairs(Object.entries(created)))
-      }),
-    'mupib key create v1 --role validator --host a.example.org --out ./v1',
-    'mupib testnet generate --members v1/member.json v2/member.json bank/member.json auditor/member.json --out ./net',
-  )
+  key
+    .command('create <name>')
+    .description('make a key, and a file with its public part for whoever makes the genesis')
+    .addOption(new Option('--role <role>', 'what it will be').choices(memberRoles).makeOptionMandatory())
+    .requiredOption(
+      '--host <host>',
+      'where others reach it: a name or an address, with :PORT if it is not the usual one',
+    )
+    .requiredOption('--out <dir>', 'folder for key.json and member.json')
+    .option('--token-value <amount>', 'what a token of a bank is worth, in minor units (default: 1)')
+    .examples(
+      'mupib key create v1 --role validator --host a.example.org --out ./v1',
+      'mupib testnet generate --members v1/member.json v2/member.json bank/member.json auditor/member.json --out ./net',
+    )
+    .does((output, name: string, options: KeyOptions) => {
+      output.result(createKey(name, options), created => pairs(Object.entries(created)))
+    })
 }

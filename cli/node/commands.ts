@@ -1,8 +1,7 @@
 // The commands `node …`: one validator.
-import type { Command } from 'commander'
 import { exitCodes } from '../shared/errors.ts'
-import { type Output, outputOf, pairs, short, table } from '../shared/output.ts'
-import { withExamples } from '../shared/program.ts'
+import { type Output, pairs, short, table } from '../shared/output.ts'
+import type { Command } from '../shared/program.ts'
 import type { ValidatorStatus } from './status.ts'
 
 const shown = (value: unknown): string => (value === undefined || value === null ? '-' : String(value))
@@ -46,8 +45,7 @@ async function status(output: Output, options: StatusOptions): Promise<void> {
 /** Adds `node` with its subcommands. */
 export function addNodeCommands(program: Command): void {
   const node = program.command('node').description('a validator: run it, look at it, check its store')
-  withExamples(
-    node,
+  node.examples(
     'mupib node start --config .mupib/validators/v1/config.json',
     'mupib node check --config .mupib/validators/v1/config.json',
   )
@@ -56,66 +54,59 @@ export function addNodeCommands(program: Command): void {
 }
 
 function addRunning(node: Command): void {
-  withExamples(
-    node
-      .command('start')
-      .description('run a validator until Ctrl-C; its log goes to stdout')
-      .requiredOption('--config <file>', "the validator's config.json")
-      .action(async (options: { config: string }, command: Command) => {
-        const output = outputOf(command)
-        const { startNode } = await import('./start.ts')
-        await startNode(options.config, line => output.progress(line))
-      }),
-    'mupib node start --config .mupib/validators/v1/config.json',
-  )
-  withExamples(
-    node
-      .command('status')
-      .description('what a validator says of itself, or all those whose folders lie in --dir')
-      .option('--config <file>', "the validator's config.json")
-      .option('--http <address>', 'where the validator answers')
-      .action((options: StatusOptions, command: Command) => status(outputOf(command), options)),
-    'mupib node status',
-    'mupib node status --config .mupib/validators/v1/config.json --json',
-    'mupib node status --http http://127.0.0.1:4080',
-  )
+  node
+    .command('start')
+    .description('run a validator until Ctrl-C; its log goes to stdout')
+    .requiredOption('--config <file>', "the validator's config.json")
+    .examples('mupib node start --config .mupib/validators/v1/config.json')
+    .does(async (output, options: { config: string }) => {
+      const { startNode } = await import('./start.ts')
+      await startNode(options.config, line => output.progress(line))
+    })
+  node
+    .command('status')
+    .description('what a validator says of itself, or all those whose folders lie in --dir')
+    .option('--config <file>', "the validator's config.json")
+    .option('--http <address>', 'where the validator answers')
+    .examples(
+      'mupib node status',
+      'mupib node status --config .mupib/validators/v1/config.json --json',
+      'mupib node status --http http://127.0.0.1:4080',
+    )
+    .does((output, options: StatusOptions) => status(output, options))
 }
 
 function addOffline(node: Command): void {
-  withExamples(
-    node
-      .command('check')
-      .description('verify the whole store of a stopped validator offline: files, blocks, records, answers, state')
-      .requiredOption('--config <file>', "the validator's config.json")
-      .action(async (options: { config: string }, command: Command) => {
-        const output = outputOf(command)
-        const { checkNode } = await import('./check.ts')
-        output.result(await checkNode(options.config, line => output.progress(line)), report =>
-          pairs([
-            ['height', report.height],
-            ['state root', report.stateRoot],
-            ['files', report.files],
-            ['values', report.values],
-            ['records', `${report.records} decided, ${report.pending} waiting`],
-            ['state rows', report.stateRows],
-            ['result', 'everything is what was written, and what a quorum signed'],
-          ]),
-        )
-      }),
-    'mupib node check --config .mupib/validators/v1/config.json',
-  )
-  withExamples(
-    node
-      .command('rejoin')
-      .description('let a validator whose store was lost or is an old copy vote again, once that is safe')
-      .requiredOption('--config <file>', "the validator's config.json")
-      .action(async (options: { config: string }, command: Command) => {
-        const output = outputOf(command)
-        const { rejoinNode } = await import('./rejoin.ts')
-        const done = await rejoinNode(options.config, output)
-        output.result(done, ({ name }) => `${name} may rejoin: start it now`)
-      }),
-    'mupib node rejoin --config .mupib/validators/v1/config.json',
-    'mupib node rejoin --yes --config .mupib/validators/v1/config.json',
-  )
+  node
+    .command('check')
+    .description('verify the whole store of a stopped validator offline: files, blocks, records, answers, state')
+    .requiredOption('--config <file>', "the validator's config.json")
+    .examples('mupib node check --config .mupib/validators/v1/config.json')
+    .does(async (output, options: { config: string }) => {
+      const { checkNode } = await import('./check.ts')
+      output.result(await checkNode(options.config, line => output.progress(line)), report =>
+        pairs([
+          ['height', report.height],
+          ['state root', report.stateRoot],
+          ['files', report.files],
+          ['values', report.values],
+          ['records', `${report.records} decided, ${report.pending} waiting`],
+          ['state rows', report.stateRows],
+          ['result', 'everything is what was written, and what a quorum signed'],
+        ]),
+      )
+    })
+  node
+    .command('rejoin')
+    .description('let a validator whose store was lost or is an old copy vote again, once that is safe')
+    .requiredOption('--config <file>', "the validator's config.json")
+    .examples(
+      'mupib node rejoin --config .mupib/validators/v1/config.json',
+      'mupib node rejoin --yes --config .mupib/validators/v1/config.json',
+    )
+    .does(async (output, options: { config: string }) => {
+      const { rejoinNode } = await import('./rejoin.ts')
+      const done = await rejoinNode(options.config, output)
+      output.result(done, ({ name }) => `${name} may rejoin: start it now`)
+    })
 }

@@ -1,7 +1,6 @@
 // Shell completion, generated from the commands themselves.
-import type { Command } from 'commander'
 import { MupibError } from '../../proto/errors.ts'
-import { withExamples } from './program.ts'
+import type { Command } from './program.ts'
 
 interface Words {
   /** The commands before the cursor: '' at first, then 'bank'. */
@@ -58,20 +57,17 @@ ${bash}`
 
 /** Adds `completion`. */
 export function addCompletionCommand(program: Command): void {
-  withExamples(
-    program
-      .command('completion <shell>')
-      .description('print a completion script for bash or zsh')
-      .action((shell: string) => {
-        const entries: Words[] = []
-        const valued = new Set<string>()
-        collect(program, [], entries, valued)
-        const bash = bashScript(entries, valued)
-        if (shell === 'bash') process.stdout.write(bash)
-        else if (shell === 'zsh') process.stdout.write(zshScript(bash))
-        else throw new MupibError('usage', `no completion for ${shell}`, { hint: 'bash or zsh' })
-      }),
-    'source <(mupib completion bash)',
-    'mupib completion zsh > ~/.mupib-completion.zsh',
-  )
+  program
+    .command('completion <shell>')
+    .description('print a completion script for bash or zsh')
+    .examples('source <(mupib completion bash)', 'mupib completion zsh > ~/.mupib-completion.zsh')
+    .action((shell: string) => {
+      const entries: Words[] = []
+      const valued = new Set<string>()
+      collect(program, [], entries, valued)
+      const bash = bashScript(entries, valued)
+      if (shell === 'bash') process.stdout.write(bash)
+      else if (shell === 'zsh') process.stdout.write(zshScript(bash))
+      else throw new MupibError('usage', `no completion for ${shell}`, { hint: 'bash or zsh' })
+    })
 }

@@ -1,10 +1,26 @@
-// Helpers for defining commands: examples in the help, numbers as arguments, stops at a signal.
-import { type Command, InvalidArgumentError } from 'commander'
+// Helpers for defining commands: examples in the help, actions with their output, numbers as arguments.
+import * as commander from 'commander'
+import { type Output, outputOf } from './output.ts'
 
-/** Adds examples to a command's help. */
-export function withExamples(command: Command, ...examples: readonly string[]): Command {
-  const lines = examples.map(example => `  ${example}`).join('\n')
-  return command.addHelpText('after', `\n${examples.length === 1 ? 'Example' : 'Examples'}:\n${lines}`)
+/** Commander's command, with what every one of ours has. */
+export class Command extends commander.Command {
+  declare readonly commands: readonly Command[]
+  declare parent: Command | null
+
+  override createCommand(name?: string): Command {
+    return new Command(name)
+  }
+
+  /** Adds examples to the help. */
+  examples(...examples: readonly string[]): this {
+    const lines = examples.map(example => `  ${example}`).join('\n')
+    return this.addHelpText('after', `\n${examples.length === 1 ? 'Example' : 'Examples'}:\n${lines}`)
+  }
+
+  /** Sets the action. It gets the output that the common options ask for, then the arguments and the options. */
+  does<Given extends unknown[]>(work: (output: Output, ...given: Given) => void | Promise<void>): this {
+    return this.action((...given) => work(outputOf(this), ...(given as Given)))
+  }
 }
 
 /** Creates a parser for integers within limits, for commander. */
@@ -12,6 +28,7 @@ export const wholeNumber =
   (min: number, max = Number.MAX_SAFE_INTEGER) =>
   (text: string): number => {
     const value = /^\d+$/.test(text) ? Number(text) : Number.NaN
-    if (!(value >= min && value <= max)) throw new InvalidArgumentError(`A whole number from ${min} to ${max}.`)
+    if (!(value >= min && value <= max))
+      throw new commander.InvalidArgumentError(`A whole number from ${min} to ${max}.`)
     return value
   }

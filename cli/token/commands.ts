@@ -1,7 +1,6 @@
 // `token show`: shows one token's whole history.
-import type { Command } from 'commander'
-import { outputOf, table } from '../shared/output.ts'
-import { withExamples } from '../shared/program.ts'
+import { table } from '../shared/output.ts'
+import type { Command } from '../shared/program.ts'
 import type { TokenHistory } from './show.ts'
 
 interface Step {
@@ -45,18 +44,14 @@ function historyText(token: TokenHistory): string {
 /** Adds `token`. */
 export function addTokenCommands(program: Command): void {
   const token = program.command('token').description('what became of a token')
-  withExamples(token, 'mupib token show bank-12-7')
-  withExamples(
-    token
-      .command('show <serial>')
-      .description("a token's publication, payment, block, verdict and redemption")
-      .option('--http <address>', 'where a validator answers (default: those of --dir)')
-      .action(async (serial: string, options: { http?: string }, command: Command) => {
-        const output = outputOf(command)
-        const { showToken } = await import('./show.ts')
-        output.result(await showToken({ dir: output.dir, ...options }, serial), historyText)
-      }),
-    'mupib token show bank-12-7',
-    'mupib token show bank-12-7 --http http://127.0.0.1:4080 --json',
-  )
+  token.examples('mupib token show bank-12-7')
+  token
+    .command('show <serial>')
+    .description("a token's publication, payment, block, verdict and redemption")
+    .option('--http <address>', 'where a validator answers (default: those of --dir)')
+    .examples('mupib token show bank-12-7', 'mupib token show bank-12-7 --http http://127.0.0.1:4080 --json')
+    .does(async (output, serial: string, options: { http?: string }) => {
+      const { showToken } = await import('./show.ts')
+      output.result(await showToken({ dir: output.dir, ...options }, serial), historyText)
+    })
 }

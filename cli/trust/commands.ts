@@ -1,9 +1,9 @@
 // `trust table`: shows what a trust model makes of a history of invalid tokens (eqs 3 to 5 and 7), block by block.
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 import { limits } from '../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../../proto/records.ts'
-import { outputOf, table } from '../shared/output.ts'
-import { wholeNumber, withExamples } from '../shared/program.ts'
+import { table } from '../shared/output.ts'
+import { type Command, wholeNumber } from '../shared/program.ts'
 
 interface TableOptions {
   readonly model: TrustModel
@@ -25,38 +25,37 @@ function parseInvalid(text: string): number[] {
 /** Adds `trust`. */
 export function addTrustCommands(program: Command): void {
   const trust = program.command('trust').description('trust and block sizes: what the models make of invalid tokens')
-  withExamples(
-    trust
-      .command('table')
-      .description("a new user's trust and block size W, one row for each decided block")
-      .addOption(new Option('--model <model>', 'trust model').choices(Object.keys(trustModels)).makeOptionMandatory())
-      .requiredOption(
-        '--w0 <tokens>',
-        `first block size, from 1 to ${limits.blockTokens}`,
-        wholeNumber(1, limits.blockTokens),
+  trust
+    .command('table')
+    .description("a new user's trust and block size W, one row for each decided block")
+    .addOption(new Option('--model <model>', 'trust model').choices(Object.keys(trustModels)).makeOptionMandatory())
+    .requiredOption(
+      '--w0 <tokens>',
+      `first block size, from 1 to ${limits.blockTokens}`,
+      wholeNumber(1, limits.blockTokens),
+    )
+    .requiredOption('--invalid <counts>', 'invalid tokens in each block, with commas between', parseInvalid)
+    .addOption(
+      new Option('--rounding <how>', 'floor: of the last W; carry: of the W that was never rounded')
+        .choices(Object.keys(roundings))
+        .default('floor' satisfies Rounding),
+    )
+    .examples(
+      'mupib trust table --model neutral --w0 100 --invalid 5,5,0,3',
+      'mupib trust table --model optimistic --w0 50 --invalid 1,1,1 --rounding carry --json',
+    )
+    .does(async (output, { model, w0, invalid, rounding }: TableOptions) => {
+      const { explain } = await import('../auditor/trust.ts')
+      const terms: TrustTerms = { w0, model, rounding }
+      output.result(explain(terms, invalid), rows =>
+        table(rows, [
+          { head: 'block', cell: row => row.block, right: true },
+          { head: 'beta', cell: row => row.beta, right: true },
+          { head: 'gamma', cell: row => row.gamma, right: true },
+          { head: 'trust', cell: row => row.trust, right: true },
+          { head: 'x', cell: row => row.x, right: true },
+          { head: 'W', cell: row => row.blockSize, right: true },
+        ]),
       )
-      .requiredOption('--invalid <counts>', 'invalid tokens in each block, with commas between', parseInvalid)
-      .addOption(
-        new Option('--rounding <how>', 'floor: of the last W; carry: of the W that was never rounded')
-          .choices(Object.keys(roundings))
-          .default('floor' satisfies Rounding),
-      )
-      .action(async ({ model, w0, invalid, rounding }: TableOptions, command: Command) => {
-        const output = outputOf(command)
-        const { explain } = await import('../auditor/trust.ts')
-        const terms: TrustTerms = { w0, model, rounding }
-        output.result(explain(terms, invalid), rows =>
-          table(rows, [
-            { head: 'block', cell: row => row.block, right: true },
-            { head: 'beta', cell: row => row.beta, right: true },
-            { head: 'gamma', cell: row => row.gamma, right: true },
-            { head: 'trust', cell: row => row.trust, right: true },
-            { head: 'x', cell: row => row.x, right: true },
-            { head: 'W', cell: row => row.blockSize, right: true },
-          ]),
-        )
-      }),
-    'mupib trust table --model neutral --w0 100 --invalid 5,5,0,3',
-    'mupib trust table --model optimistic --w0 50 --invalid 1,1,1 --rounding carry --json',
-  )
+    })
 }

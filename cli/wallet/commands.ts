@@ -1,10 +1,9 @@
 // The commands `user …`. The wallet does the work.
-import type { Command } from 'commander'
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { exitCodeOf, exitCodes } from '../shared/errors.ts'
-import { type Output, outputOf, pairs, short, table } from '../shared/output.ts'
-import { wholeNumber, withExamples } from '../shared/program.ts'
+import { type Output, pairs, short, table } from '../shared/output.ts'
+import { type Command, wholeNumber } from '../shared/program.ts'
 import type { Entry } from './entries.ts'
 import type { Outcome, Purchase, Wallet, WalletSettings } from './wallet.ts'
 
@@ -19,15 +18,11 @@ interface UserOptions {
 const chosen = (command: Command): Command =>
   command.option('--user <name>', 'whose wallet, where --dir is the directory of a network')
 
-async function withWallet(
-  command: Command,
-  options: UserOptions,
-  work: (wallet: Wallet, output: Output) => Promise<void>,
-): Promise<void> {
-  const output = outputOf(command)
-  const operations = await operationsModule()
-  await operations.withWallet(output.dir, options.user, wallet => work(wallet, output))
-}
+const withWallet = async (
+  output: Output,
+  { user }: UserOptions,
+  work: (wallet: Wallet) => Promise<void>,
+): Promise<void> => (await operationsModule()).withWallet(output.dir, user, work)
 
 /** Formats an entry as JSON, with the problem that stopped it, if any. */
 async function outcomeJson({ entry, problem }: Outcome): Promise<Record<string, unknown>> {
@@ -53,58 +48,50 @@ export function addUserCommands(program: Command): void {
 type CreateOptions = Partial<WalletSettings> & { readonly network?: string }
 
 function addMaking(user: Command): void {
-  withExamples(
+  user
+    .command('create <name>')
+    .description('make a wallet in users/NAME of a network; its authority issues the certificate where it is at hand')
+    .option('--network <dir>', "the network's directory (default: --dir)")
+    .option('--bank <name>', 'where the user has an account (default: the first in genesis)')
+    .option('--auditor <name>', "who takes the user's payments (default: the first in genesis)")
+    .examples('mupib user create alice --network .mupib', 'mupib user create bob --auditor auditor-2')
+    .does(async (output, name: string, { network, ...chosen }: CreateOptions) => {
+      const { createWallet } = await operationsModule()
+      output.result(await createWallet(network ?? output.dir, name, chosen), made =>
+        made.certificate === null
+          ? `${shown(made)}\n\nno authority is at hand: have the certificate issued, then put it in`
+          : shown(made),
+      )
+    })
+  chosen(
     user
-      .command('create <name>')
-      .description('make a wallet in users/NAME of a network; its authority issues the certificate where it is at hand')
-      .option('--network <dir>', "the network's directory (default: --dir)")
-      .option('--bank <name>', 'where the user has an account (default: the first in genesis)')
-      .option('--auditor <name>', "who takes the user's payments (default: the first in genesis)")
-      .action(async (name: string, { network, ...chosen }: CreateOptions, command: Command) => {
-        const output = outputOf(command)
-        const { createWallet } = await operationsModule()
-        output.result(await createWallet(network ?? output.dir, name, chosen), made =>
-          made.certificate === null
-            ? `${shown(made)}\n\nno authority is at hand: have the certificate issued, then put it in`
-            : shown(made),
-        )
-      }),
-    'mupib user create alice --network .mupib',
-    'mupib user create bob --auditor auditor-2',
+      .command('renew <certificate>')
+      .description("put in a new certificate (PEM) of the wallet's own key; the tokens stay"),
   )
-  withExamples(
-    chosen(
-      user
-        .command('renew <certificate>')
-        .description("put in a new certificate (PEM) of the wallet's own key; the tokens stay"),
-    ).action(async (certificate: string, options: UserOptions, command: Command) => {
-      const output = outputOf(command)
+    .examples('mupib user renew alice.pem --user alice')
+    .does(async (output, certificate: string, options: UserOptions) => {
       const { renewHome } = await import('./home.ts')
       const { name, facts } = renewHome(output.dir, options.user, certificate)
       const validUntil = new Date(facts.notAfter).toISOString()
       output.result({ name, certificate: facts.fingerprint, validUntil }, shown)
-    }),
-    'mupib user renew alice.pem --user alice',
-  )
+    })
 }
 
 function addWithdraw(user: Command): void {
-  withExamples(
-    chosen(user.command('withdraw').description("get tokens from the bank, paid from the user's account"))
-      .requiredOption('--count <n>', 'how many tokens', wholeNumber(1, limits.publicationTokens))
-      .action((options: UserOptions & { count: number }, command: Command) =>
-        withWallet(command, options, async (wallet, output) => {
-          output.progress(`ordering ${options.count} tokens; they come once their publication is final`)
-          const entry = await wallet.withdraw(options.count)
-          const { entryView } = await entriesModule()
-          output.result(
-            { ...entryView(entry), balance: wallet.balance() },
-            () => `${entry.count} tokens of publication ${entry.publication}, proved final`,
-          )
-        }),
-      ),
-    'mupib user withdraw --count 100 --user alice',
-  )
+  chosen(user.command('withdraw').description("get tokens from the bank, paid from the user's account"))
+    .requiredOption('--count <n>', 'how many tokens', wholeNumber(1, limits.publicationTokens))
+    .examples('mupib user withdraw --count 100 --user alice')
+    .does((output, options: UserOptions & { count: number }) =>
+      withWallet(output, options, async wallet => {
+        output.progress(`ordering ${options.count} tokens; they come once their publication is final`)
+        const entry = await wallet.withdraw(options.count)
+        const { entryView } = await entriesModule()
+        output.result(
+          { ...entryView(entry), balance: wallet.balance() },
+          () => `${entry.count} tokens of publication ${entry.publication}, proved final`,
+        )
+      }),
+    )
 }
 
 interface PayOptions extends UserOptions {
@@ -115,29 +102,29 @@ interface PayOptions extends UserOptions {
 }
 
 function addPay(user: Command): void {
-  withExamples(
-    chosen(user.command('pay').description('pay a vendor for an item'))
-      .requiredOption('--vendor <vendor>', 'its name in services.json, NAME@ADDRESS, or its address alone')
-      .requiredOption('--item <item>', 'what to buy')
-      .option('--price <amount>', "in minor units (default: the vendor's listed price)")
-      .option('--deadline <seconds>', 'how long the auditor may take the payment', wholeNumber(1, 86_400))
-      .action((options: PayOptions, command: Command) =>
-        withWallet(command, options, async (wallet, output) => {
-          const purchase: Purchase = {
-            vendor: options.vendor,
-            item: options.item,
-            ...(options.price === undefined ? {} : { price: parseAmount(options.price) }),
-            ...(options.deadline === undefined ? {} : { deadlineMs: options.deadline * 1000 }),
-          }
-          const outcome = await wallet.pay(purchase)
-          output.result(await outcomeJson(outcome), () => paidText(outcome))
-          if (outcome.problem) process.exitCode = exitCodeOf(outcome.problem)
-          else if (outcome.entry.state !== 'delivered') process.exitCode = exitCodes.refused
-        }),
-      ),
-    'mupib user pay --vendor kiosk --item newspaper --price 5 --user alice',
-    'mupib user pay --vendor kiosk@http://127.0.0.1:4300 --item newspaper --price 5 --deadline 60 --user alice',
-  )
+  chosen(user.command('pay').description('pay a vendor for an item'))
+    .requiredOption('--vendor <vendor>', 'its name in services.json, NAME@ADDRESS, or its address alone')
+    .requiredOption('--item <item>', 'what to buy')
+    .option('--price <amount>', "in minor units (default: the vendor's listed price)")
+    .option('--deadline <seconds>', 'how long the auditor may take the payment', wholeNumber(1, 86_400))
+    .examples(
+      'mupib user pay --vendor kiosk --item newspaper --price 5 --user alice',
+      'mupib user pay --vendor kiosk@http://127.0.0.1:4300 --item newspaper --price 5 --deadline 60 --user alice',
+    )
+    .does((output, options: PayOptions) =>
+      withWallet(output, options, async wallet => {
+        const purchase: Purchase = {
+          vendor: options.vendor,
+          item: options.item,
+          ...(options.price === undefined ? {} : { price: parseAmount(options.price) }),
+          ...(options.deadline === undefined ? {} : { deadlineMs: options.deadline * 1000 }),
+        }
+        const outcome = await wallet.pay(purchase)
+        output.result(await outcomeJson(outcome), () => paidText(outcome))
+        if (outcome.problem) process.exitCode = exitCodeOf(outcome.problem)
+        else if (outcome.entry.state !== 'delivered') process.exitCode = exitCodes.refused
+      }),
+    )
 }
 
 function paidText({ entry, problem }: Outcome): string {
@@ -178,40 +165,36 @@ const outcomeTable = (rows: readonly Record<string, unknown>[]): string =>
   )
 
 function addReturn(user: Command): void {
-  withExamples(
-    chosen(user.command('return').description('give free tokens back to the bank, which refunds them'))
-      .option('--count <n>', 'how many; those first that run out first', wholeNumber(1))
-      .option('--all', 'all of them')
-      .option(
-        '--unchecked',
-        'those that the auditor does not clear after a restore; any that you did spend count as spent twice',
-      )
-      .action((options: UserOptions & { count?: number; all?: boolean; unchecked?: boolean }, command: Command) =>
-        withWallet(command, options, async (wallet, output) => {
-          if ([options.count, options.all, options.unchecked].filter(Boolean).length !== 1) {
-            const { MupibError } = await import('../../proto/errors.ts')
-            throw new MupibError('usage', 'how many? --count N, --all or --unchecked')
-          }
-          const outcomes = await (options.unchecked ? wallet.returnUnchecked() : wallet.returnTokens(options.count))
-          const rows = await Promise.all(outcomes.map(outcomeJson))
-          output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows))
-          const problem = outcomes.find(outcome => outcome.problem)?.problem
-          const { isShortReturn } = await entriesModule()
-          if (problem) process.exitCode = exitCodeOf(problem)
-          else if (outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
-        }),
-      ),
-    'mupib user return --count 10 --user alice',
-    'mupib user return --all --user alice',
-  )
+  chosen(user.command('return').description('give free tokens back to the bank, which refunds them'))
+    .option('--count <n>', 'how many; those first that run out first', wholeNumber(1))
+    .option('--all', 'all of them')
+    .option(
+      '--unchecked',
+      'those that the auditor does not clear after a restore; any that you did spend count as spent twice',
+    )
+    .examples('mupib user return --count 10 --user alice', 'mupib user return --all --user alice')
+    .does((output, options: UserOptions & { count?: number; all?: boolean; unchecked?: boolean }) =>
+      withWallet(output, options, async wallet => {
+        if ([options.count, options.all, options.unchecked].filter(Boolean).length !== 1) {
+          const { MupibError } = await import('../../proto/errors.ts')
+          throw new MupibError('usage', 'how many? --count N, --all or --unchecked')
+        }
+        const outcomes = await (options.unchecked ? wallet.returnUnchecked() : wallet.returnTokens(options.count))
+        const rows = await Promise.all(outcomes.map(outcomeJson))
+        output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows))
+        const problem = outcomes.find(outcome => outcome.problem)?.problem
+        const { isShortReturn } = await entriesModule()
+        if (problem) process.exitCode = exitCodeOf(problem)
+        else if (outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
+      }),
+    )
 }
 
 function addRecover(user: Command): void {
-  withExamples(
-    chosen(
-      user.command('recover').description('find out what became of everything that is open; free what may be freed'),
-    ).action((options: UserOptions, command: Command) =>
-      withWallet(command, options, async (wallet, output) => {
+  chosen(user.command('recover').description('find out what became of everything that is open; free what may be freed'))
+    .examples('mupib user recover --user alice')
+    .does((output, options: UserOptions) =>
+      withWallet(output, options, async wallet => {
         const { outcomes, problem } = await wallet.recover(true)
         const rows = await Promise.all(outcomes.map(outcomeJson))
         const result = { entries: rows, balance: wallet.balance(), ...(problem ? { problem: problem.toJSON() } : {}) }
@@ -225,83 +208,72 @@ function addRecover(user: Command): void {
         )?.entry
         if (problem || first) process.exitCode = exitCodes.refused
       }),
-    ),
-    'mupib user recover --user alice',
-  )
+    )
 }
 
 function addReading(user: Command): void {
-  withExamples(
-    chosen(user.command('balance').description('what the wallet holds, and the account at the bank'))
-      .option('--offline', 'do not ask the bank')
-      .action((options: UserOptions & { offline?: boolean }, command: Command) =>
-        withWallet(command, options, async (wallet, output) => {
-          const account =
-            options.offline === true
-              ? undefined
-              : await wallet.account().catch(error => {
-                  output.progress(`the bank did not say what the account holds: ${(error as Error).message}`)
-                  return undefined
-                })
-          const balance = wallet.balance()
-          output.result({ ...balance, account: account ?? null }, () =>
-            pairs([
-              ['wallet', balance.name],
-              ['tokens', `${balance.tokens} free, worth ${balance.amount}`],
-              ['pledged', balance.pledged],
-              ['returning', balance.returning],
-              ['unchecked', balance.unchecked],
-              ['too old to pay', balance.payByPassed],
-              ['expired', balance.expired],
-              ['open entries', balance.open],
-              ['account', account?.balance],
-            ]),
-          )
-        }),
-      ),
-    'mupib user balance --user alice',
-  )
-  withExamples(
-    chosen(user.command('history').description('what the wallet did, newest first'))
-      .option('--limit <n>', 'how many entries', wholeNumber(1, 100_000), 100)
-      .action((options: UserOptions & { limit: number }, command: Command) =>
-        withWallet(command, options, async (wallet, output) => {
-          const { entryView } = await entriesModule()
-          output.result((await wallet.history(options.limit)).map(entryView), outcomeTable)
-        }),
-      ),
-    'mupib user history --user alice',
-  )
+  chosen(user.command('balance').description('what the wallet holds, and the account at the bank'))
+    .option('--offline', 'do not ask the bank')
+    .examples('mupib user balance --user alice')
+    .does((output, options: UserOptions & { offline?: boolean }) =>
+      withWallet(output, options, async wallet => {
+        const account =
+          options.offline === true
+            ? undefined
+            : await wallet.account().catch(error => {
+                output.progress(`the bank did not say what the account holds: ${(error as Error).message}`)
+                return undefined
+              })
+        const balance = wallet.balance()
+        output.result({ ...balance, account: account ?? null }, () =>
+          pairs([
+            ['wallet', balance.name],
+            ['tokens', `${balance.tokens} free, worth ${balance.amount}`],
+            ['pledged', balance.pledged],
+            ['returning', balance.returning],
+            ['unchecked', balance.unchecked],
+            ['too old to pay', balance.payByPassed],
+            ['expired', balance.expired],
+            ['open entries', balance.open],
+            ['account', account?.balance],
+          ]),
+        )
+      }),
+    )
+  chosen(user.command('history').description('what the wallet did, newest first'))
+    .option('--limit <n>', 'how many entries', wholeNumber(1, 100_000), 100)
+    .examples('mupib user history --user alice')
+    .does((output, options: UserOptions & { limit: number }) =>
+      withWallet(output, options, async wallet => {
+        const { entryView } = await entriesModule()
+        output.result((await wallet.history(options.limit)).map(entryView), outcomeTable)
+      }),
+    )
 }
 
 function addBackup(user: Command): void {
   const passphrase = 'a file whose content encrypts the backup'
-  withExamples(
-    chosen(user.command('backup <file>').description('write key, tokens and open payments into one file'))
-      .option('--passphrase-file <file>', passphrase)
-      .action((file: string, options: UserOptions & { passphraseFile?: string }, command: Command) =>
-        withWallet(command, options, async (wallet, output) => {
-          const { backUp } = await operationsModule()
-          output.result(await backUp(wallet, file, options.passphraseFile), shown)
-        }),
-      ),
-    'mupib user backup alice.json --passphrase-file secret.txt --user alice',
-  )
-  withExamples(
-    user
-      .command('restore <file>')
-      .description('make a new wallet, in the folder --dir, of a backup; its tokens are checked before it pays')
-      .requiredOption('--network <dir>', "the network's directory, with genesis.json and services.json")
-      .option('--passphrase-file <file>', passphrase)
-      .action(async (file: string, options: { network: string; passphraseFile?: string }, command: Command) => {
-        const output = outputOf(command)
-        const { restoreWallet } = await operationsModule()
-        output.result(
-          await restoreWallet(file, output.dir, options.network, options.passphraseFile),
-          restored =>
-            `${shown(restored)}\n\nthe tokens are unchecked: mupib user recover asks auditor and bank about them`,
-        )
+  chosen(user.command('backup <file>').description('write key, tokens and open payments into one file'))
+    .option('--passphrase-file <file>', passphrase)
+    .examples('mupib user backup alice.json --passphrase-file secret.txt --user alice')
+    .does((output, file: string, options: UserOptions & { passphraseFile?: string }) =>
+      withWallet(output, options, async wallet => {
+        const { backUp } = await operationsModule()
+        output.result(await backUp(wallet, file, options.passphraseFile), shown)
       }),
-    'mupib user restore alice.json --dir .mupib/users/alice-2 --network .mupib',
-  )
+    )
+  user
+    .command('restore <file>')
+    .description('make a new wallet, in the folder --dir, of a backup; its tokens are checked before it pays')
+    .requiredOption('--network <dir>', "the network's directory, with genesis.json and services.json")
+    .option('--passphrase-file <file>', passphrase)
+    .examples('mupib user restore alice.json --dir .mupib/users/alice-2 --network .mupib')
+    .does(async (output, file: string, options: { network: string; passphraseFile?: string }) => {
+      const { restoreWallet } = await operationsModule()
+      output.result(
+        await restoreWallet(file, output.dir, options.network, options.passphraseFile),
+        restored =>
+          `${shown(restored)}\n\nthe tokens are unchecked: mupib user recover asks auditor and bank about them`,
+      )
+    })
 }

@@ -1,11 +1,11 @@
 // The commands `bench` and `channel bench`. What they measure is loaded when it is measured: `channel pay` starts without it.
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import { writeAtomic } from '../../cli/shared/files.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
-import { outputOf, toJson } from '../../cli/shared/output.ts'
-import { wholeNumber } from '../../cli/shared/program.ts'
+import { toJson } from '../../cli/shared/output.ts'
+import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { environment, environmentText } from '../shared/environment.ts'
 import { type BenchRow, benchCsv, benchTable } from './row.ts'
@@ -49,8 +49,7 @@ function withBench(program: Command, usage: string, description: string, given?:
       )
   return bench
     .option('--out <dir>', 'also write bench.json and bench.csv there, and bench.svg of scaling, engines or cometbft')
-    .action(async (...args: unknown[]) => {
-      const command = args.at(-1) as Command
+    .does(async (output, ...args: unknown[]) => {
       const options = args.at(-2) as {
         seconds: number
         validators?: number
@@ -62,7 +61,6 @@ function withBench(program: Command, usage: string, description: string, given?:
       const name = given ?? (args.length > 2 ? (args[0] as string | undefined) : undefined)
       if (options.peer && name !== undefined && name !== 'throughput')
         throw new MupibError('usage', `${name} cannot be measured with a peer`, { hint: 'only throughput can' })
-      const output = outputOf(command)
       const rows: BenchRow[] = await interruptible(signal =>
         runBenches(
           options.peer ?? name,

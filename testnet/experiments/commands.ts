@@ -1,11 +1,10 @@
 // The commands `experiment …`: what ships, one run, many seeds, a sweep, a run again. Exit code 0: pass, 1: fail, 4: nothing was shown.
 import * as path from 'node:path'
-import type { Command } from 'commander'
 import { exitCodes } from '../../cli/shared/errors.ts'
 import { writeAtomic } from '../../cli/shared/files.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
-import { type Output, outputOf, toJson } from '../../cli/shared/output.ts'
-import { wholeNumber, withExamples } from '../../cli/shared/program.ts'
+import { type Output, toJson } from '../../cli/shared/output.ts'
+import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { allReport } from './all.ts'
@@ -165,54 +164,50 @@ function once(text: string, before: Sweep | undefined): Sweep {
 }
 
 function addRun(group: Command): void {
-  withExamples(
-    group
-      .command('run')
-      .argument('[experiment]', 'the name of one that ships, or a file')
-      .description('run an experiment, and leave its report')
-      .option('--all', 'every experiment that ships, one after the other')
-      .option('--simulated', 'in one process, on a virtual clock (default)')
-      .option('--real', 'with processes, sockets and stores')
-      .option('--seed <n>', 'everything drawn at random follows from it', wholeNumber(0, seedMax), 1)
-      .option('--seeds <n>', 'so many seeds from that one on, up to the first that fails', wholeNumber(1, 1_000_000))
-      .option('--set <key=value>', 'another value for a part of the experiment; may be repeated', collect, [])
-      .option('--sweep <key=values>', 'all seeds with each of these values, such as validators=4,7,10', once)
-      .option('--keep', 'of many runs, keep everything of each, its history included')
-      .option('--out <dir>', 'write everything there (default: a new folder under ./experiments-out)')
-      .action(async (name: string | undefined, options: RunOptions, command: Command) => {
-        const output = outputOf(command)
-        await interruptible(signal => tellingAll(output, () => runWanted(name, options, output, signal)))
-      }),
-    'mupib experiment run leader-crash',
-    'mupib experiment run leader-crash --real --out ./crash',
-    'mupib experiment run my.yaml --seeds 1000',
-    'mupib experiment run --all --real --out ./all',
-    'mupib experiment run slow-link --sweep validators=4,7,10 --seeds 5',
-  )
+  group
+    .command('run')
+    .argument('[experiment]', 'the name of one that ships, or a file')
+    .description('run an experiment, and leave its report')
+    .option('--all', 'every experiment that ships, one after the other')
+    .option('--simulated', 'in one process, on a virtual clock (default)')
+    .option('--real', 'with processes, sockets and stores')
+    .option('--seed <n>', 'everything drawn at random follows from it', wholeNumber(0, seedMax), 1)
+    .option('--seeds <n>', 'so many seeds from that one on, up to the first that fails', wholeNumber(1, 1_000_000))
+    .option('--set <key=value>', 'another value for a part of the experiment; may be repeated', collect, [])
+    .option('--sweep <key=values>', 'all seeds with each of these values, such as validators=4,7,10', once)
+    .option('--keep', 'of many runs, keep everything of each, its history included')
+    .option('--out <dir>', 'write everything there (default: a new folder under ./experiments-out)')
+    .examples(
+      'mupib experiment run leader-crash',
+      'mupib experiment run leader-crash --real --out ./crash',
+      'mupib experiment run my.yaml --seeds 1000',
+      'mupib experiment run --all --real --out ./all',
+      'mupib experiment run slow-link --sweep validators=4,7,10 --seeds 5',
+    )
+    .does(async (output, name: string | undefined, options: RunOptions) => {
+      await interruptible(signal => tellingAll(output, () => runWanted(name, options, output, signal)))
+    })
 }
 
 function addReplay(group: Command): void {
-  withExamples(
-    group
-      .command('replay')
-      .argument('<report>', 'a report.json, or the folder that a run left')
-      .description('run the experiment of a report again, and compare')
-      .option('--out <dir>', 'keep the second run there')
-      .action(async (name: string, options: { out?: string }, command: Command) => {
-        const output = outputOf(command)
-        const recorded = readRecorded(name)
-        const { inScratch } = await import('../shared/scratch.ts')
-        await interruptible(async signal => {
-          const again = (folder: string): Promise<ExperimentReport> => runAlone(recorded.trial, folder, output, signal)
-          const { out } = options
-          const report = await (out === undefined ? inScratch('replay', again) : inFolder(out, '', again))
-          const replay = compared(recorded, report)
-          output.result(replay, replayText)
-          if (!replay.same) process.exitCode = exitCodes.refused
-        })
-      }),
-    'mupib experiment replay experiments-out/leader-crash-simulated-1',
-  )
+  group
+    .command('replay')
+    .argument('<report>', 'a report.json, or the folder that a run left')
+    .description('run the experiment of a report again, and compare')
+    .option('--out <dir>', 'keep the second run there')
+    .examples('mupib experiment replay experiments-out/leader-crash-simulated-1')
+    .does(async (output, name: string, options: { out?: string }) => {
+      const recorded = readRecorded(name)
+      const { inScratch } = await import('../shared/scratch.ts')
+      await interruptible(async signal => {
+        const again = (folder: string): Promise<ExperimentReport> => runAlone(recorded.trial, folder, output, signal)
+        const { out } = options
+        const report = await (out === undefined ? inScratch('replay', again) : inFolder(out, '', again))
+        const replay = compared(recorded, report)
+        output.result(replay, replayText)
+        if (!replay.same) process.exitCode = exitCodes.refused
+      })
+    })
 }
 
 const partText = ({ part, seed, seconds, payments, problems }: PartResult): string =>
@@ -220,34 +215,33 @@ const partText = ({ part, seed, seconds, payments, problems }: PartResult): stri
 
 function addEndurance(group: Command): void {
   const count = wholeNumber(0, 999_999)
-  withExamples(
-    group
-      .command('endurance')
-      .description('hundreds of random faults with real processes, and a count of what is lost')
-      .option('--kills <n>', 'kill -9 of a validator, bank, auditor or till', count, 0)
-      .option('--wallet-kills <n>', 'kill -9 of a wallet, or of a service that it uses', count, 0)
-      .option('--power-losses <n>', 'of all stores at once; needs root', count, 0)
-      .option('--flips <n>', "bits flipped in validators' stores", count, 0)
-      .option('--network-minutes <n>', 'of mixed network faults', count, 0)
-      .option('--validators <n>', 'validators of the network', wholeNumber(1, limits.validators), 4)
-      .option('--users <n>', 'users who buy meanwhile', wholeNumber(1, 999), 4)
-      .option('--seed <n>', 'everything drawn at random follows from it', count, 1)
-      .option('--out <dir>', 'for logs and result.json', 'experiments-out/endurance')
-      .action(async (wanted: Wanted, command: Command) => {
-        const output = outputOf(command)
-        if (wanted.kills + wanted.walletKills + wanted.powerLosses + wanted.flips + wanted.networkMinutes === 0)
-          throw new MupibError('usage', 'say which faults, and how many', { hint: 'such as --kills 50' })
-        const { endure } = await import('./real/endurance.ts')
-        await interruptible(async signal => {
-          for await (const result of endure(wanted, line => output.progress(line), signal)) {
-            output.item(result, partText)
-            endWith(result.problems.length === 0 ? 'pass' : 'fail')
-          }
-        })
-      }),
-    'mupib experiment endurance --wallet-kills 200',
-    'mupib experiment endurance --kills 500 --power-losses 50 --flips 200 --network-minutes 60',
-  )
+  group
+    .command('endurance')
+    .description('hundreds of random faults with real processes, and a count of what is lost')
+    .option('--kills <n>', 'kill -9 of a validator, bank, auditor or till', count, 0)
+    .option('--wallet-kills <n>', 'kill -9 of a wallet, or of a service that it uses', count, 0)
+    .option('--power-losses <n>', 'of all stores at once; needs root', count, 0)
+    .option('--flips <n>', "bits flipped in validators' stores", count, 0)
+    .option('--network-minutes <n>', 'of mixed network faults', count, 0)
+    .option('--validators <n>', 'validators of the network', wholeNumber(1, limits.validators), 4)
+    .option('--users <n>', 'users who buy meanwhile', wholeNumber(1, 999), 4)
+    .option('--seed <n>', 'everything drawn at random follows from it', count, 1)
+    .option('--out <dir>', 'for logs and result.json', 'experiments-out/endurance')
+    .examples(
+      'mupib experiment endurance --wallet-kills 200',
+      'mupib experiment endurance --kills 500 --power-losses 50 --flips 200 --network-minutes 60',
+    )
+    .does(async (output, wanted: Wanted) => {
+      if (wanted.kills + wanted.walletKills + wanted.powerLosses + wanted.flips + wanted.networkMinutes === 0)
+        throw new MupibError('usage', 'say which faults, and how many', { hint: 'such as --kills 50' })
+      const { endure } = await import('./real/endurance.ts')
+      await interruptible(async signal => {
+        for await (const result of endure(wanted, line => output.progress(line), signal)) {
+          output.item(result, partText)
+          endWith(result.problems.length === 0 ? 'pass' : 'fail')
+        }
+      })
+    })
 }
 
 /** Adds `experiment` with its subcommands. */
@@ -255,25 +249,21 @@ export function addExperimentCommands(program: Command): void {
   const group = program
     .command('experiment')
     .description('break a network on purpose, simulated or real, and see what holds')
-  withExamples(
-    group
-      .command('list')
-      .description('the experiments that ship')
-      .action((_options: unknown, command: Command) => {
-        outputOf(command).result(shippedExperiments().map(listed), listText)
-      }),
-    'mupib experiment list',
-  )
-  withExamples(
-    group
-      .command('show')
-      .argument('<experiment>', 'the name of one that ships, or a file')
-      .description('print the file of an experiment, to begin one of your own with')
-      .action(async (name: string, _options: unknown, command: Command) => {
-        await tellingAll(outputOf(command), async () => process.stdout.write(findExperiment(name).text))
-      }),
-    'mupib experiment show leader-crash > my.yaml',
-  )
+  group
+    .command('list')
+    .description('the experiments that ship')
+    .examples('mupib experiment list')
+    .does(output => {
+      output.result(shippedExperiments().map(listed), listText)
+    })
+  group
+    .command('show')
+    .argument('<experiment>', 'the name of one that ships, or a file')
+    .description('print the file of an experiment, to begin one of your own with')
+    .examples('mupib experiment show leader-crash > my.yaml')
+    .does(async (output, name: string) => {
+      await tellingAll(output, async () => process.stdout.write(findExperiment(name).text))
+    })
   addRun(group)
   addReplay(group)
   addEndurance(group)

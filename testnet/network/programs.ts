@@ -1,7 +1,6 @@
 // What processes of a local network run beside the programs of its parties: the relay, validators that misbehave. Nobody types these.
-import { type Command, Option } from 'commander'
-import { outputOf } from '../../cli/shared/output.ts'
-import { wholeNumber, withExamples } from '../../cli/shared/program.ts'
+import { Option } from 'commander'
+import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { dishonestVendors } from '../load/dishonest/index.ts'
 import type { DishonestVendorOptions } from '../load/dishonest/run-vendor.ts'
 import type { AdversaryOptions } from './byzantine/custom.ts'
@@ -9,57 +8,45 @@ import type { ByzantineOptions } from './byzantine/run.ts'
 
 /** Adds the programs, hidden from help. */
 export function addPrograms(testnet: Command): void {
-  withExamples(
-    testnet
-      .command('relay', { hidden: true })
-      .description('run the relay whose folder --dir names')
-      .action(async (_options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { serveRelay } = await import('./relay/serve.ts')
-        await serveRelay(output.dir, line => output.progress(line))
-      }),
-    'mupib testnet relay --dir .mupib/relay',
-  )
-  withExamples(
-    testnet
-      .command('byzantine', { hidden: true })
-      .description('run a validator that misbehaves on purpose')
-      .requiredOption('--config <file>', "the validator's config.json")
-      .requiredOption('--adversary <name>', 'what it does: a name, or a file with built code')
-      .option('--options <json>', 'what is set of one in a file', text => JSON.parse(text) as AdversaryOptions, {})
-      .option('--later', 'behave well until told to begin')
-      .requiredOption('--seed <n>', 'what it draws its chance from', wholeNumber(0))
-      .option('--accomplices <names>', 'other validators that misbehave', text => text.split(','), [])
-      .action(async ({ config, ...options }: ByzantineOptions & { config: string }, command: Command) => {
-        const output = outputOf(command)
-        const { runByzantine } = await import('./byzantine/run.ts')
-        await runByzantine(config, options, line => output.progress(line))
-      }),
-    'mupib testnet byzantine --config .mupib/validators/v4/config.json --adversary forger --seed 1',
-  )
-  withExamples(
-    testnet
-      .command('dishonest-vendor', { hidden: true })
-      .description('run a till that cheats in its channels')
-      .addOption(
-        new Option('--behaviour <name>', 'what it does').choices(Object.keys(dishonestVendors)).makeOptionMandatory(),
-      )
-      .action(async ({ behaviour }: DishonestVendorOptions, command: Command) => {
-        const output = outputOf(command)
-        const { runDishonestVendor } = await import('../load/dishonest/run-vendor.ts')
-        await runDishonestVendor(output, behaviour)
-      }),
-    'mupib testnet dishonest-vendor --behaviour steals-word --dir .mupib/vendors/till',
-  )
-  withExamples(
-    testnet
-      .command('channel-client', { hidden: true })
-      .description("run a user's channels, as an experiment wants them")
-      .action(async (_options: unknown, command: Command) => {
-        const output = outputOf(command)
-        const { runChannelClient } = await import('../load/channels/client-process.ts')
-        await runChannelClient(output.dir)
-      }),
-    'mupib testnet channel-client --dir .mupib/users/client-1',
-  )
+  testnet
+    .command('relay', { hidden: true })
+    .description('run the relay whose folder --dir names')
+    .examples('mupib testnet relay --dir .mupib/relay')
+    .does(async output => {
+      const { serveRelay } = await import('./relay/serve.ts')
+      await serveRelay(output.dir, line => output.progress(line))
+    })
+  testnet
+    .command('byzantine', { hidden: true })
+    .description('run a validator that misbehaves on purpose')
+    .requiredOption('--config <file>', "the validator's config.json")
+    .requiredOption('--adversary <name>', 'what it does: a name, or a file with built code')
+    .option('--options <json>', 'what is set of one in a file', text => JSON.parse(text) as AdversaryOptions, {})
+    .option('--later', 'behave well until told to begin')
+    .requiredOption('--seed <n>', 'what it draws its chance from', wholeNumber(0))
+    .option('--accomplices <names>', 'other validators that misbehave', text => text.split(','), [])
+    .examples('mupib testnet byzantine --config .mupib/validators/v4/config.json --adversary forger --seed 1')
+    .does(async (output, { config, ...options }: ByzantineOptions & { config: string }) => {
+      const { runByzantine } = await import('./byzantine/run.ts')
+      await runByzantine(config, options, line => output.progress(line))
+    })
+  testnet
+    .command('dishonest-vendor', { hidden: true })
+    .description('run a till that cheats in its channels')
+    .addOption(
+      new Option('--behaviour <name>', 'what it does').choices(Object.keys(dishonestVendors)).makeOptionMandatory(),
+    )
+    .examples('mupib testnet dishonest-vendor --behaviour steals-word --dir .mupib/vendors/till')
+    .does(async (output, { behaviour }: DishonestVendorOptions) => {
+      const { runDishonestVendor } = await import('../load/dishonest/run-vendor.ts')
+      await runDishonestVendor(output, behaviour)
+    })
+  testnet
+    .command('channel-client', { hidden: true })
+    .description("run a user's channels, as an experiment wants them")
+    .examples('mupib testnet channel-client --dir .mupib/users/client-1')
+    .does(async output => {
+      const { runChannelClient } = await import('../load/channels/client-process.ts')
+      await runChannelClient(output.dir)
+    })
 }

@@ -1,10 +1,10 @@
 // `simulate`: the first paper's simulations on the auditor's own code. One setting with `run`, the paper's figures with `figure`.
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 import { writeAtomic } from '../../cli/shared/files.ts'
-import { type Output, outputOf, pairs, table, toJson } from '../../cli/shared/output.ts'
-import { wholeNumber, withExamples } from '../../cli/shared/program.ts'
+import { type Output, pairs, table, toJson } from '../../cli/shared/output.ts'
+import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import { type TrustModel, trustModels } from '../../proto/records.ts'
 import { environment } from '../shared/environment.ts'
@@ -69,35 +69,35 @@ const runText = (report: RunReport): string =>
 
 function addRun(simulate: Command): void {
   const { initialBlockSize, frequency, costs, doubleSpendRate, users, withholdingBp, earlyBp } = defaultSetting
-  withExamples(
-    simulate
-      .command('run')
-      .description('one setting over several seeds')
-      .addOption(
-        new Option('--model <name>', 'trust model').choices(Object.keys(trustModels)).default(defaultSetting.model),
-      )
-      .option('--w0 <tokens>', 'block size to begin with', wholeNumber(1, 100_000), initialBlockSize)
-      .option('--frequency <f>', 'probability that a user buys in a slot', upToOne, frequency)
-      .option('--cost <tokens>', "tokens of a product, or a list with each vendor's", tokenCounts, [...costs])
-      .option('--q <rate>', 'probability of a double spend', upToOne, doubleSpendRate)
-      .addOption(perOption('what q counts').default(defaultSetting.per))
-      .option('--users <n>', 'how many users', wholeNumber(1, 10_000), users)
-      .addOption(
-        new Option('--sharing <how>', 'each user with a W of its own, or all with one')
-          .choices(['own', 'shared'])
-          .default(defaultSetting.sharing),
-      )
-      .option('--vendors <n>', 'how many vendors (default: one for each cost)', wholeNumber(1, 10_000))
-      .option('--withholding <bp>', 'withholding of payment, in basis points', wholeNumber(0, 10_000), withholdingBp)
-      .option('--early <bp>', 'check a queue at this share of W, in basis points', wholeNumber(1, 10_000), earlyBp)
-      .option('--slots <n>', 'slots of time', wholeNumber(1, slotsMax), slotsDefault)
-      .option('--seeds <n>', 'seeds 1 to n', wholeNumber(1, seedsMax), runSeeds)
-      .action((options: RunOptions, command: Command) => {
-        outputOf(command).result(runReport(settingOf(options), options), runText)
-      }),
-    'mupib simulate run --model pessimistic --w0 100 --frequency 0.4 --cost 5 --q 0.05',
-    'mupib simulate run --model optimistic --q 0.2 --per transaction --vendors 2 --cost 10,20 --json',
-  )
+  simulate
+    .command('run')
+    .description('one setting over several seeds')
+    .addOption(
+      new Option('--model <name>', 'trust model').choices(Object.keys(trustModels)).default(defaultSetting.model),
+    )
+    .option('--w0 <tokens>', 'block size to begin with', wholeNumber(1, 100_000), initialBlockSize)
+    .option('--frequency <f>', 'probability that a user buys in a slot', upToOne, frequency)
+    .option('--cost <tokens>', "tokens of a product, or a list with each vendor's", tokenCounts, [...costs])
+    .option('--q <rate>', 'probability of a double spend', upToOne, doubleSpendRate)
+    .addOption(perOption('what q counts').default(defaultSetting.per))
+    .option('--users <n>', 'how many users', wholeNumber(1, 10_000), users)
+    .addOption(
+      new Option('--sharing <how>', 'each user with a W of its own, or all with one')
+        .choices(['own', 'shared'])
+        .default(defaultSetting.sharing),
+    )
+    .option('--vendors <n>', 'how many vendors (default: one for each cost)', wholeNumber(1, 10_000))
+    .option('--withholding <bp>', 'withholding of payment, in basis points', wholeNumber(0, 10_000), withholdingBp)
+    .option('--early <bp>', 'check a queue at this share of W, in basis points', wholeNumber(1, 10_000), earlyBp)
+    .option('--slots <n>', 'slots of time', wholeNumber(1, slotsMax), slotsDefault)
+    .option('--seeds <n>', 'seeds 1 to n', wholeNumber(1, seedsMax), runSeeds)
+    .examples(
+      'mupib simulate run --model pessimistic --w0 100 --frequency 0.4 --cost 5 --q 0.05',
+      'mupib simulate run --model optimistic --q 0.2 --per transaction --vendors 2 --cost 10,20 --json',
+    )
+    .does((output, options: RunOptions) => {
+      output.result(runReport(settingOf(options), options), runText)
+    })
 }
 
 const figureNames: readonly FigureName[] = [...figures.map(({ figure }) => figure), 'early']
@@ -161,21 +161,19 @@ interface FigureOptions {
 }
 
 function addFigure(simulate: Command): void {
-  withExamples(
-    simulate
-      .command('figure')
-      .argument('<which>', `${figureNames.join(', ')} or all (3 to 12)`, readFigures)
-      .description("the paper's figures: data, pictures, and whether each of its claims holds")
-      .option('--seeds <n>', 'seeds 1 to n (default: 20 to 200, by figure)', wholeNumber(1, seedsMax))
-      .option('--slots <n>', 'slots of time', wholeNumber(1, slotsMax), slotsDefault)
-      .option('--out <dir>', 'write CSV, JSON and SVG there')
-      .action((names: readonly FigureName[], options: FigureOptions, command: Command) =>
-        figure(names, options, outputOf(command)),
-      ),
-    'mupib simulate figure 3',
-    'mupib simulate figure all --seeds 40 --out ./figures',
-    'mupib simulate figure early',
-  )
+  simulate
+    .command('figure')
+    .argument('<which>', `${figureNames.join(', ')} or all (3 to 12)`, readFigures)
+    .description("the paper's figures: data, pictures, and whether each of its claims holds")
+    .option('--seeds <n>', 'seeds 1 to n (default: 20 to 200, by figure)', wholeNumber(1, seedsMax))
+    .option('--slots <n>', 'slots of time', wholeNumber(1, slotsMax), slotsDefault)
+    .option('--out <dir>', 'write CSV, JSON and SVG there')
+    .examples(
+      'mupib simulate figure 3',
+      'mupib simulate figure all --seeds 40 --out ./figures',
+      'mupib simulate figure early',
+    )
+    .does((output, names: readonly FigureName[], options: FigureOptions) => figure(names, options, output))
 }
 
 /** Adds `simulate` with its subcommands. */

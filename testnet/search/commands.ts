@@ -1,8 +1,7 @@
 // The command `search`: random schedules on all cores, until one breaks a rule.
 import { availableParallelism } from 'node:os'
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { outputOf } from '../../cli/shared/output.ts'
-import { wholeNumber, withExamples } from '../../cli/shared/program.ts'
+import { InvalidArgumentError, Option } from 'commander'
+import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
 import type { SearchOptions } from './run.ts'
 import type { Search } from './seeds.ts'
@@ -15,37 +14,37 @@ function parseSeeds(text: string): SearchOptions['seeds'] {
 
 /** Adds `search consensus` and `search system`. */
 export function addSearchCommands(program: Command): void {
-  const search = withExamples(
-    program.command('search').description('random schedules in virtual time, until one breaks a rule'),
-    'mupib search consensus --seeds 1-10000',
-    'mupib search system --minutes 10 --keep-going',
-  )
-  withExamples(
-    addSearch(search, 'consensus', 'validators with their ledger and stores: dozens of schedules a second')
-      .option('--validators <list>', 'numbers of validators to choose from (default: 4 to 7, mostly 4)', text =>
-        text.split(',').map(wholeNumber(1, 31)),
-      )
-      .addOption(new Option('--adversary <name>', 'what faulty validators do').choices(adversaryNames))
-      .option('--byzantine <n>', 'how many are adversaries, also more than are tolerated', wholeNumber(0, 31))
-      .option('--twins [n]', 'some validators run twice; with a number, so many of four', wholeNumber(1, 4))
-      .option('--shrink', 'make the first failing schedule smaller, and store it')
-      .option('--out <file>', 'where to store it', 'search-failure.json')
-      .option('--scenario <file>', 'run a stored schedule again'),
-    'mupib search consensus --seeds 17 --trace',
-    'mupib search consensus --twins',
-    'mupib search consensus --bug notarize-twice --shrink',
-  )
-  withExamples(
-    addSearch(search, 'system', 'whole networks with bank, auditors, vendors and users: seconds for each').option(
+  const search = program
+    .command('search')
+    .description('random schedules in virtual time, until one breaks a rule')
+    .examples('mupib search consensus --seeds 1-10000', 'mupib search system --minutes 10 --keep-going')
+  addSearch(search, 'consensus', 'validators with their ledger and stores: dozens of schedules a second')
+    .option('--validators <list>', 'numbers of validators to choose from (default: 4 to 7, mostly 4)', text =>
+      text.split(',').map(wholeNumber(1, 31)),
+    )
+    .addOption(new Option('--adversary <name>', 'what faulty validators do').choices(adversaryNames))
+    .option('--byzantine <n>', 'how many are adversaries, also more than are tolerated', wholeNumber(0, 31))
+    .option('--twins [n]', 'some validators run twice; with a number, so many of four', wholeNumber(1, 4))
+    .option('--shrink', 'make the first failing schedule smaller, and store it')
+    .option('--out <file>', 'where to store it', 'search-failure.json')
+    .option('--scenario <file>', 'run a stored schedule again')
+    .examples(
+      'mupib search consensus --seeds 17 --trace',
+      'mupib search consensus --twins',
+      'mupib search consensus --bug notarize-twice --shrink',
+    )
+  addSearch(search, 'system', 'whole networks with bank, auditors, vendors and users: seconds for each')
+    .option(
       '--tries <n>',
       'with --bugs: give a bug up after so many schedules in which it made a difference',
       wholeNumber(1),
       10,
-    ),
-    'mupib search system --seeds 1-200',
-    'mupib search system --seeds 17 --trace | grep auditor',
-    'mupib search system --bugs duplicate-accepted --seeds 101',
-  )
+    )
+    .examples(
+      'mupib search system --seeds 1-200',
+      'mupib search system --seeds 17 --trace | grep auditor',
+      'mupib search system --bugs duplicate-accepted --seeds 101',
+    )
 }
 
 function addSearch(search: Command, of: Search['of'], description: string): Command {
@@ -61,8 +60,8 @@ function addSearch(search: Command, of: Search['of'], description: string): Comm
     .option('--bug <name>', 'plant a bug; the search succeeds if it is found')
     .option('--bugs [names...]', 'plant each known bug, or those named, and say which seed finds it')
     .option('--jobs <n>', 'processes', wholeNumber(1, 256), availableParallelism())
-    .action(async (options: SearchOptions, command: Command) => {
+    .does(async (output, options: SearchOptions) => {
       const { runSearch } = await import('./run.ts')
-      process.exitCode = await runSearch(of, options, outputOf(command))
+      process.exitCode = await runSearch(of, options, output)
     })
 }

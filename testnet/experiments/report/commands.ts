@@ -1,8 +1,9 @@
 // `testnet report`: a page of what a network that runs (or ran) has done so far.
+
 import * as path from 'node:path'
-import type { Command } from 'commander'
 import { writeAtomic } from '../../../cli/shared/files.ts'
-import { outputOf, pairs } from '../../../cli/shared/output.ts'
+import { pairs } from '../../../cli/shared/output.ts'
+import type { Command } from '../../../cli/shared/program.ts'
 import { openNetwork } from '../../network/folders.ts'
 
 /** Adds `report` to `testnet`. */
@@ -12,8 +13,7 @@ export function addReportCommand(testnet: Command): void {
     .description('a page of what the network has done so far, from its logs and stores')
     .option('--out <file>', 'where the page goes (default: report.html in its directory)')
     .addHelpText('after', '\nExample:\n  mupib testnet report --out ./network.html')
-    .action(async (options: { out?: string }, command: Command) => {
-      const output = outputOf(command)
+    .does(async (output, options: { out?: string }) => {
       const network = openNetwork(output.dir)
       // drawing takes a while to load, and no other command needs it
       const [{ runningNetwork }, { buildReport }, { reportPage }] = await Promise.all([

@@ -1,8 +1,9 @@
 // The commands that replay purchases: `testnet run` with a trace of one's own, `testnet demo` with the one that ships (npm start).
+
 import { fileURLToPath } from 'node:url'
-import { type Command, InvalidArgumentError } from 'commander'
+import { InvalidArgumentError } from 'commander'
 import { interruptible } from '../../../cli/shared/interrupt.ts'
-import { outputOf } from '../../../cli/shared/output.ts'
+import type { Command } from '../../../cli/shared/program.ts'
 import { readTrace } from '../trace/trace.ts'
 
 /** The trace that ships: a day of 20 users at 5 vendors. */
@@ -26,26 +27,22 @@ export function addReplayCommands(testnet: Command): void {
       'after',
       '\nUses the running network of --dir, or one that is started for it and stopped again.\n\nExample:\n  mupib testnet run my.csv --proofs ./proofs',
     )
-    .action(
-      async (trace: string, options: { speed?: number; proofs?: string; outcomes?: string }, command: Command) => {
-        const output = outputOf(command)
-        const purchases = readTrace(trace)
-        const { proofs, speed, outcomes } = options
-        const chosen = {
-          ...(speed === undefined ? {} : { speed }),
-          ...(proofs === undefined ? {} : { proofsDir: proofs }),
-          ...(outcomes === undefined ? {} : { outcomesFile: outcomes }),
-        }
-        const { replayPurchases } = await import('./replay-command.ts')
-        await interruptible(signal => replayPurchases(purchases, { ...chosen, dir: output.dir }, output, signal))
-      },
-    )
+    .does(async (output, trace: string, options: { speed?: number; proofs?: string; outcomes?: string }) => {
+      const purchases = readTrace(trace)
+      const { proofs, speed, outcomes } = options
+      const chosen = {
+        ...(speed === undefined ? {} : { speed }),
+        ...(proofs === undefined ? {} : { proofsDir: proofs }),
+        ...(outcomes === undefined ? {} : { outcomesFile: outcomes }),
+      }
+      const { replayPurchases } = await import('./replay-command.ts')
+      await interruptible(signal => replayPurchases(purchases, { ...chosen, dir: output.dir }, output, signal))
+    })
   testnet
     .command('demo')
     .description('start a network of its own, replay the shipped day of purchases, verify proofs, stop everything')
     .addHelpText('after', '\nExample:\n  mupib testnet demo')
-    .action(async (_options: unknown, command: Command) => {
-      const output = outputOf(command)
+    .does(async output => {
       const purchases = readTrace(shippedTrace)
       const { replayPurchases } = await import('./replay-command.ts')
       await interruptible(signal => replayPurchases(purchases, {}, output, signal))

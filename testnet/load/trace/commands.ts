@@ -1,9 +1,8 @@
 // `testnet trace`: purchases from a seed, of a day of mixed users or after the paper's purchase model.
 import * as path from 'node:path'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import { writeAtomic } from '../../../cli/shared/files.ts'
-import { outputOf } from '../../../cli/shared/output.ts'
-import { wholeNumber, withExamples } from '../../../cli/shared/program.ts'
+import { type Command, wholeNumber } from '../../../cli/shared/program.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { costsOf, perOption, tokenCounts, upToOne } from '../../paper/options.ts'
 import { defaultSetting } from '../../paper/setting.ts'
@@ -73,39 +72,35 @@ function refuseForeignOptions(options: TraceOptions): void {
 /** Adds `trace` to `testnet`. */
 export function addTraceCommand(testnet: Command): void {
   const { users, vendors, purchases } = dayModel
-  withExamples(
-    testnet
-      .command('trace')
-      .description('make a purchase trace from a seed')
-      .requiredOption('--out <file>', 'CSV file to write')
-      .addOption(
-        new Option('--model <name>', 'a day of mixed users, or users of the paper’s purchase model')
-          .choices(['day', 'paper'])
-          .default('day'),
+  testnet
+    .command('trace')
+    .description('make a purchase trace from a seed')
+    .requiredOption('--out <file>', 'CSV file to write')
+    .addOption(
+      new Option('--model <name>', 'a day of mixed users, or users of the paper’s purchase model')
+        .choices(['day', 'paper'])
+        .default('day'),
+    )
+    .option('--seed <n>', 'the same seed gives the same trace', wholeNumber(0, seedMax), dayModel.seed)
+    .option('--users <n>', `how many users (default: ${users}; paper: 1)`, wholeNumber(1, 10_000))
+    .option('--vendors <n>', `how many vendors (default: ${vendors}; paper: one for each cost)`, wholeNumber(1, 10_000))
+    .option('--purchases <n>', `day: about how many purchases (default: ${purchases})`, wholeNumber(1, 1_000_000))
+    .option('--frequency <f>', 'paper: probability that a user buys in a slot (default: 0.4)', upToOne)
+    .option('--cost <tokens>', "paper: tokens of a product, or a list with each vendor's (default: 5)", tokenCounts)
+    .option('--q <rate>', 'paper: probability of a double spend (default: 0.2)', upToOne)
+    .addOption(perOption('paper: what q counts (default: token)'))
+    .option('--slots <n>', `paper: slots of time (default: ${paperSlots})`, wholeNumber(1, 1_000_000))
+    .examples(
+      'mupib testnet trace --seed 7 --users 50 --out mine.csv',
+      'mupib testnet trace --model paper --q 0.05 --cost 10,20 --slots 500 --out paper.csv',
+    )
+    .does((output, options: TraceOptions) => {
+      refuseForeignOptions(options)
+      const made = options.model === 'day' ? day(options) : paper(options)
+      writeAtomic(options.out, formatTrace(made))
+      output.result(
+        { file: path.resolve(options.out), model: options.model, seed: options.seed, purchases: made.length },
+        result => `${result.purchases} purchases in ${result.file}, seed ${result.seed}`,
       )
-      .option('--seed <n>', 'the same seed gives the same trace', wholeNumber(0, seedMax), dayModel.seed)
-      .option('--users <n>', `how many users (default: ${users}; paper: 1)`, wholeNumber(1, 10_000))
-      .option(
-        '--vendors <n>',
-        `how many vendors (default: ${vendors}; paper: one for each cost)`,
-        wholeNumber(1, 10_000),
-      )
-      .option('--purchases <n>', `day: about how many purchases (default: ${purchases})`, wholeNumber(1, 1_000_000))
-      .option('--frequency <f>', 'paper: probability that a user buys in a slot (default: 0.4)', upToOne)
-      .option('--cost <tokens>', "paper: tokens of a product, or a list with each vendor's (default: 5)", tokenCounts)
-      .option('--q <rate>', 'paper: probability of a double spend (default: 0.2)', upToOne)
-      .addOption(perOption('paper: what q counts (default: token)'))
-      .option('--slots <n>', `paper: slots of time (default: ${paperSlots})`, wholeNumber(1, 1_000_000))
-      .action((options: TraceOptions, command: Command) => {
-        refuseForeignOptions(options)
-        const made = options.model === 'day' ? day(options) : paper(options)
-        writeAtomic(options.out, formatTrace(made))
-        outputOf(command).result(
-          { file: path.resolve(options.out), model: options.model, seed: options.seed, purchases: made.length },
-          result => `${result.purchases} purchases in ${result.file}, seed ${result.seed}`,
-        )
-      }),
-    'mupib testnet trace --seed 7 --users 50 --out mine.csv',
-    'mupib testnet trace --model paper --q 0.05 --cost 10,20 --slots 500 --out paper.csv',
-  )
+    })
 }
