@@ -52,9 +52,19 @@ export const wholeRange: KeyRange = { gte: Uint8Array.of(0), lt: Uint8Array.of(0
 /** Bytes that the checksum adds to a value. */
 export const checksumBytes = 4
 
+/** As long as the longest array that V8 keeps in its heap. */
+const outsideHeap = Buffer.allocUnsafeSlow(64)
+
+/** Node 26 moves a short array out of V8's heap in the middle of `crc32`, and V8 has aborted a process there. */
+function crcOf(bytes: Uint8Array, initial?: number): number {
+  if (bytes.length > outsideHeap.length) return crc32(bytes, initial)
+  outsideHeap.set(bytes)
+  return crc32(outsideHeap.subarray(0, bytes.length), initial)
+}
+
 /** Node 20 and 22 forget the initial value for some empty arrays. */
 const checksumOf = (key: Uint8Array, payload: Uint8Array): number =>
-  payload.length === 0 ? crc32(key) : crc32(payload, crc32(key))
+  payload.length === 0 ? crcOf(key) : crcOf(payload, crcOf(key))
 
 /** Encodes a value for storage: payload, then CRC-32 of key ‖ payload. Uses `spare` for it if it fits. */
 export function toStored(key: Uint8Array, payload: Uint8Array, spare?: Buffer): Uint8Array {
