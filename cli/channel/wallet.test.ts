@@ -293,6 +293,25 @@ describe('a channel of a wallet', () => {
     await expect.poll(() => world.bank.channels.show(channel).status).toMatchObject({ by: 'vendor', index: 8 })
   })
 
+  it("goes on although somebody answers for the vendor's bank with a dead certificate", async () => {
+    const pair = await Pair.start()
+    const { world } = pair
+    const channel = await pair.open(100)
+    await pair.pay(8)
+    const identity = await identify(world.net, 'bank', 'bank')
+    const { fingerprint } = identity.certificate.facts
+    revoke(world.net, fingerprint)
+    await vi.waitUntil(() => pair.till.till.home.members.isDead(fingerprint), 5_000)
+    const impostor = createServer({ identity, checks: new CertificateChecks(identity.roots) })
+    let asked = 0
+    impostor.get('/channels', { config: { access: ['vendor'] } }, async () => ({ asked: ++asked }))
+    await world.serve('bank', impostor)
+    await pair.restartTill()
+    // more than two seconds of attempts, in which the till looks at its channels
+    await vi.waitUntil(() => asked > 20, 30_000)
+    expect((await pair.till.channels!.show(channel)).here.phase).toBe('open')
+  })
+
   it('is ended by the client alone if the vendor is gone, once its window is over', async () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)

@@ -148,7 +148,13 @@ export function signedCall<T>(
       throw new MupibError('unreachable', `${peer.name} did not sign its answer (${reply.status})`, {
         hint: `does ${peer.name} answer at ${peer.base}?`,
       })
-    checks.heard(verifyReply(checks, peer, signed, reply, Date.now()))
+    try {
+      checks.heard(verifyReply(checks, peer, signed, reply, Date.now()))
+    } catch (error) {
+      if (!(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
+      // anybody can send a dead certificate, so this must not pass for the service's word on the caller's
+      throw new MupibError(error.code, error.message, { ...error.fields, field: 'reply' })
+    }
     return reply
   }
   return patiently(limits, async left => {
