@@ -79,6 +79,7 @@ export class Channels implements ChannelOwner {
    */
   async open(request: OpeningRequest): Promise<ChannelShown> {
     const channel = channelDigest(request.terms)
+    const isNew = !this.#context.channels.file(channel)
     const file = await this.#context.books.run(() => this.#escrow(channel, request))
     if (file.refusal !== undefined)
       throw new MupibError(file.refusal, `channel ${channel} never opened: ${file.refusal}`, {
@@ -86,7 +87,9 @@ export class Channels implements ChannelOwner {
       })
     const client = toHex(file.terms.client)
     // whatever comes of it, the bank may have to submit a record in its own name: the opening again, or a settlement
-    const countOwn = (): void => this.#context.shares.count(client, encodeTerms(file.terms).length)
+    const countOwn = (): void => {
+      if (isNew) this.#context.shares.count(client, encodeTerms(file.terms).length)
+    }
     if (!file.status) await this.#open(file, client).finally(countOwn)
     return this.book.show(channel)
   }
