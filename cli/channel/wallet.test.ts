@@ -282,7 +282,7 @@ describe('a channel of a wallet', () => {
     const { fingerprint, dir } = pair.till.till.home
     revoke(world.net, fingerprint)
     await vi.waitUntil(() => world.bank.home.members.isDead(fingerprint))
-    await pair.restartTill()
+    pair.till = await world.openTill(dir)
     await expect
       .poll(async () => (await pair.till.channels!.show(channel)).here.phase, { timeout: 10_000 })
       .toBe('closed')

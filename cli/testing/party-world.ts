@@ -52,8 +52,8 @@ export async function writePartyHome(
   const folder = path.join(net.dir, `${role}s`, name)
   fs.mkdirSync(folder, { recursive: true })
   writeKeyFile(path.join(folder, 'key.json'), seedOfName(`user ${name}`))
-  const pem = path.join(folder, 'certificate.pem')
-  if (!fs.existsSync(pem)) fs.writeFileSync(pem, certificateToPem((await identify(net, role, name)).certificate))
+  const { certificate } = await identify(net, role, name)
+  fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
   const files = { genesis: '../../genesis.json', key: 'key.json', certificate: 'certificate.pem', store: 'store' }
   const service = { http: { host: '127.0.0.1', port: 0 }, runFile: 'run.json' }
   const config = {
@@ -248,14 +248,19 @@ export class PartyWorld extends BankWorld {
 
   /** Starts a vendor. The same name is the same vendor again. By default it uses the store of its home. */
   async till(name: string, own: Record<string, unknown> = {}, database?: Database): Promise<ServedTill> {
-    const home = openVendorHome(await writePartyHome(this.net, 'vendor', name, own))
+    return this.openTill(await writePartyHome(this.net, 'vendor', name, own), database)
+  }
+
+  /** Starts a vendor with the certificate that its folder has. */
+  async openTill(folder: string, database?: Database): Promise<ServedTill> {
+    const home = openVendorHome(folder)
     const till = await Till.open({ home, ...(database ? { database } : {}) })
     till.failed.catch(() => {})
     const checks = new CertificateChecks(home.roots)
     const settings = home.own.channels
     const channels = settings && (await VendorChannels.open({ home, settings }))
     const server = createVendorServer(till, { identity: identityOf(home), checks }, channels)
-    const url = await this.serve(name, server)
+    const url = await this.serve(home.name, server)
     let stopped: Promise<void> | undefined
     const stop = (): Promise<void> => {
       stopped ??= Promise.all([till.close(), channels?.close()]).then(() => server.close())
