@@ -1,3 +1,4 @@
+// The command `backup`.
 import type { Command } from '../shared/program.ts'
 
 /** Adds `backup`. */
