@@ -47,13 +47,14 @@ export class Expiry {
     }
     clearTimeout(this.#timer)
     if (due === undefined || this.#isStopped) return
-    this.#timer = setTimeout(() => void this.#expire(), timerMsUntil(due))
+    this.#timer = setTimeout(() => void this.#expire(due), timerMsUntil(due))
     this.#timer.unref()
   }
 
-  async #expire(): Promise<void> {
+  /** Most timers only look at the clock, and need not take their turn at the books. */
+  async #expire(due: number): Promise<void> {
     try {
-      await this.expireDue(Date.now())
+      if (Date.now() >= due) await this.expireDue(Date.now())
       await this.arm()
     } catch (error) {
       // a failed write stops the bank by itself
