@@ -3,10 +3,11 @@ import { MupibError } from '../../../../proto/errors.ts'
 import { whenPassed } from '../../../shared/waiting.ts'
 import type { Action, ActionName, Fault } from '../../manifest.ts'
 import { type Stretch, stretchesOf } from '../schedule.ts'
+import * as certificates from './certificates.ts'
 import * as clocks from './clocks.ts'
 import { type Begin, type Begun, type FaultContext, Skipped } from './fault.ts'
+import * as floods from './floods.ts'
 import * as links from './links.ts'
-import * as parties from './parties.ts'
 import * as processes from './processes.ts'
 import * as stores from './stores.ts'
 import * as wallets from './wallets.ts'
@@ -15,7 +16,8 @@ import * as wallets from './wallets.ts'
 const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   ...clocks,
   ...links,
-  ...parties,
+  ...floods,
+  ...certificates,
   ...processes,
   ...stores,
   ...wallets,
