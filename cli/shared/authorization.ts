@@ -78,17 +78,15 @@ export const readAuthorization = (
   toldBy?: 'auditor' | 'another',
 ): SignedStatement<Authorization> => readAuditorStatement('authorization', value, home, auditor, payload, toldBy)
 
-/** Reads a vendor's receipt for an item. Throws `malformed`, `wrong_network`, `bad_signature`. */
-export function readReceipt(
-  value: unknown,
+/** Checks a vendor's receipt for an item. Throws `wrong_network`, `bad_signature`. */
+export function checkReceipt(
+  receipt: SignedStatement<Receipt>,
   network: Digest,
   vendor: Pick<Certificate, 'name'> & { readonly publicKey: Uint8Array },
   payload: Digest,
   item: string,
-): SignedStatement<Receipt> {
-  const receipt = statementFromJson('receipt', value)
+): void {
   checkSigned(receipt, network, payload, vendor)
   if (receipt.statement.item !== item)
     throw new MupibError('bad_signature', `${vendor.name} signed a receipt for another item`, { field: 'receipt' })
-  return receipt
 }

@@ -10,7 +10,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import type { SigningKey } from '../../proto/keys.ts'
+import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { type AnswerName, type StatementJson, signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Auditor } from '../auditor/auditor.ts'
@@ -249,6 +249,19 @@ export class PartyWorld extends BankWorld {
   /** Starts a vendor. The same name is the same vendor again. By default it uses the store of its home. */
   async till(name: string, own: Record<string, unknown> = {}, database?: Database): Promise<ServedTill> {
     return this.openTill(await writePartyHome(this.net, 'vendor', name, own), database)
+  }
+
+  /** Stops a vendor, and starts it with a key that replaces its earlier ones. */
+  async withNewKey({ till: { home }, stop }: ServedTill): Promise<ServedTill> {
+    await stop()
+    const replaced = [...home.certificate.replacedKeys, toHex(home.key.publicKey)]
+    const seed = seedOfName(`key ${replaced.length + 1} of ${home.name}`)
+    const { certificate } = await identify(this.net, 'vendor', home.name, signingKeyFromSeed(seed), replaced)
+    const folder = path.dirname(home.store)
+    writeKeyFile(path.join(folder, 'key.json'), seed)
+    fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
+    await this.bank.openAccount(certificate)
+    return this.openTill(folder)
   }
 
   /** Starts a vendor with the certificate that its folder has. */

@@ -1,9 +1,10 @@
 // The services that a wallet calls: its bank, its auditor, and vendors by name or address. Every request is signed
 // and every reply checked.
-import { bytesEqual } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
+import { type SignedStatement, verifyStatement } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
 import { type CallLimits, call, type Peer, replyBytes, signedCall } from '../shared/http.ts'
@@ -99,6 +100,17 @@ export class Counterparties {
   vendor<T>({ name, url }: PaidVendor, method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
     const listed = this.#listed(name)
     return this.#ask({ base: listed?.base ?? url, name, role: 'vendor' }, method, path, body, { limitMs: vendorMsMax })
+  }
+
+  /**
+   * Returns a vendor with the key that signed a statement of its last reply. It may have got a new key since the wallet
+   * read its offer, and its certificate then names all earlier ones.
+   */
+  signerOf(signed: SignedStatement, vendor: PaidVendor): PaidVendor {
+    const present = this.#checks.lastOf('vendor', vendor.name, Date.now())
+    if (!present || bytesEqual(present.facts.publicKey, vendor.publicKey)) return vendor
+    const keys = [present.facts.publicKey, ...present.replacedKeys.map(bytesOfHex)]
+    return { ...vendor, publicKey: keys.find(key => verifyStatement(signed, key)) ?? vendor.publicKey }
   }
 
   #listed(name: string): Peer | undefined {

@@ -33,7 +33,7 @@ export interface Withdrawal extends Heading {
   readonly publication: number | undefined
 }
 
-/** The payee, as it was when the wallet paid. */
+/** The payee, as it was when the wallet paid; with a receipt, the key is the one that signed it. */
 export interface PaidVendor {
   readonly name: string
   readonly url: string

@@ -40,6 +40,20 @@ const newspaper = (vendor: string, price: bigint) => ({ vendor, item: 'newspaper
 const tokensOf = (wallet: Wallet): unknown => wallet.balance().tokens
 
 describe('a payment at the real auditor', () => {
+  it('gets its receipt from a vendor that has a new key since its offer', async () => {
+    const { world } = await setUp(20)
+    const kiosk = await world.till('kiosk')
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(10)
+    await wallet.pay(newspaper('kiosk', 1n))
+    await kiosk.stop()
+    expect((await wallet.pay(newspaper('kiosk', 1n))).entry.state).toBe('open')
+    const { till } = await world.withNewKey(kiosk)
+    expect((await wallet.recover()).outcomes).toMatchObject([
+      { problem: undefined, entry: { state: 'delivered', vendor: { publicKey: till.home.key.publicKey } } },
+    ])
+  })
+
   it('is delivered at once, or after the verdict that it waits for, and the vendor is paid', async () => {
     const { world } = await setUp(4)
     const kiosk = await world.till('kiosk')

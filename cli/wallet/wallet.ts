@@ -13,7 +13,7 @@ import { parseAmount } from '../../proto/money.ts'
 import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
 import type { PartyHome } from '../shared/actor-home.ts'
-import { readAuthorization, readReceipt } from '../shared/authorization.ts'
+import { checkReceipt, readAuthorization, statementFromJson } from '../shared/authorization.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { informationDigest, type PaymentInformation } from '../shared/information.ts'
 import { MemberNews } from '../shared/member-news.ts'
@@ -285,7 +285,7 @@ export class Wallet {
     toldBy: 'auditor' | 'another' = 'auditor',
   ): Promise<PaymentEntry> {
     const { network } = this.home
-    const { digest, payment, vendor } = entry
+    const { digest, payment } = entry
     const { item } = payment.details
     // a final authorization is not replaced
     const isLast = entry.authorization !== undefined && entry.authorization.statement.answer !== 'pending'
@@ -293,8 +293,10 @@ export class Wallet {
       isLast || said === undefined
         ? undefined
         : await this.#news.read(() => readAuthorization(said, this.home, payment.auditor, digest, toldBy))
-    const receipt =
-      entry.receipt ?? (shown === undefined ? undefined : readReceipt(shown, network, vendor, digest, item))
+    const given = entry.receipt || shown === undefined ? undefined : statementFromJson('receipt', shown)
+    const vendor = given ? this.#parties.signerOf(given, entry.vendor) : entry.vendor
+    if (given) checkReceipt(given, network, vendor, digest, item)
+    const receipt = given ?? entry.receipt
     const authorization = heard ?? entry.authorization
     const next = paymentState({ answer: authorization?.statement.answer, outcome: receipt?.statement.outcome })
     const wasOpen = entry.state === 'open'
@@ -302,7 +304,7 @@ export class Wallet {
     if (authorization === entry.authorization && receipt === entry.receipt) return entry
     const change = wasOpen ? eventOf(state) : undefined
     if (change === 'free') await this.#outlast(authorization!.statement.time)
-    const told: PaymentEntry = { ...entry, authorization, receipt, state }
+    const told: PaymentEntry = { ...entry, vendor, authorization, receipt, state }
     await this.book.note(told, change && this.#eventFor(entry, change))
     return told
   }
