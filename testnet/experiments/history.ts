@@ -237,6 +237,8 @@ export type Seen =
       readonly payment: string
       readonly faults?: readonly string[] | undefined
     }
+  /** The authority has the ledger's answer to a revocation. */
+  | { readonly type: 'revoked'; readonly party: string }
   /** At the end: what should have come to its end by then and did not. */
   | { readonly type: 'unfinished'; readonly what: string }
   /** The auditor's insurance book at the end, in minor units as decimal strings. */

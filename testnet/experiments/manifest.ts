@@ -46,6 +46,9 @@ const links = z
   ])
   .default('all')
 
+const party = (names: RegExp, others: string) =>
+  z.strictObject({ member: z.string().regex(names, `bank, auditor, auditor-2, or ${others}, such as vendor-1`) })
+
 /** What is broken, by name; exactly one in each fault. */
 const actions = {
   // network
@@ -103,11 +106,14 @@ const actions = {
     what: z.enum(['records', 'forgeries', 'claims', 'garbage', 'requests', 'connections']).default('records'),
     perSecond: z.number().int().min(1).default(200),
   }),
-  revoke: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank', 'flooder']) }),
+  revoke: party(
+    /^(bank|auditor(-2)?|flooder|vendor-\d+|till|client-\d+|user-1)$/,
+    'a vendor, the till, a client or user-1',
+  ),
   /** Another certificate for the same key, with which the member is started again. */
-  renew: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank']) }),
+  renew: party(/^(bank|auditor(-2)?|vendor-\d+|till|client-\d+)$/, 'a vendor, the till or a client'),
   /** The member is admitted with a new key, and started again with it. */
-  admit: z.strictObject({ member: z.enum(['auditor', 'auditor-2', 'bank']) }),
+  admit: party(/^(bank|auditor(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
   /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
   join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
 } as const

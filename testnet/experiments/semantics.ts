@@ -26,7 +26,9 @@ function namesIn(value: unknown, path: Path): Named[] {
 
 function namedBy(fault: Fault, at: number): Named[] {
   const path = ['faults', at, fault.action]
-  return 'member' in fault ? [{ path: [...path, 'member'], names: [fault.member] }] : namesIn(fault, path)
+  if (!('member' in fault)) return namesIn(fault, path)
+  // every load has these, but they are no processes
+  return ['flooder', 'user-1'].includes(fault.member) ? [] : [{ path: [...path, 'member'], names: [fault.member] }]
 }
 
 const numbered = (name: string, count: number): string[] => Array.from({ length: count }, (_, at) => `${name}${at + 1}`)

@@ -89,9 +89,9 @@ export class PurchaseLoad {
     this.#thief?.rob(this.honest)
   }
 
-  /** Creates one more user, who pays through an auditor that has joined. Throws if the bank is away. */
-  async addUserOf(auditor: string): Promise<void> {
-    const plan = planOfNewUser(auditor, this.#rates, this.#options)
+  /** Lets one more honest user pay, from the wallet of this name or a new one. Throws if the bank is away. */
+  async addUser(name: string, auditor = this.#options.auditors[0]!): Promise<void> {
+    const plan = planOfNewUser(name, auditor, this.#rates, this.#options)
     const added = await openCustomers(this.#market, [plan], this.#rates.deadline)
     this.#customers.push(...added)
     this.#shop(added)

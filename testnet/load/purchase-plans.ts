@@ -99,13 +99,13 @@ function* purchasesOf(
 }
 
 /** Returns an experiment's users, each with endless purchases. Times are milliseconds since the load began. */
-export function plansOf(rates: PurchaseRates, options: PlanOptions, namePrefix = ''): CustomerPlan[] {
+export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: string): CustomerPlan[] {
   const { newcomers, tokenValue, seconds, seed } = options
   const auditors = options.auditors.filter(auditor => !newcomers.includes(auditor))
   const random = new SeededRandom(seed)
   return groupsOf(rates).flatMap(group =>
     Array.from({ length: group.count }, (_, place): CustomerPlan => {
-      const name = `${namePrefix}${group.name}-${place + 1}`
+      const name = onlyName ?? `${group.name}-${place + 1}`
       const payments = (group.rate / group.count) * seconds
       const needed = Math.ceil((payments + Math.min(spareMax, payments + 1)) * rates.tokens)
       const about = { ...options, tokens: rates.tokens }
@@ -125,10 +125,10 @@ export function plansOf(rates: PurchaseRates, options: PlanOptions, namePrefix =
   )
 }
 
-/** Returns an honest user of an auditor that has joined, who pays as often as the others. */
-export function planOfNewUser(auditor: string, rates: PurchaseRates, options: PlanOptions): CustomerPlan {
+/** Returns an honest user who comes later, and pays as often as the others. */
+export function planOfNewUser(name: string, auditor: string, rates: PurchaseRates, options: PlanOptions): CustomerPlan {
   const cheats = { doubleSpend: 0, altered: 0, forged: 0, doubleSelling: 0, twoVendors: 0 }
   const alone = { ...rates, users: 1, rate: rates.rate / rates.users, cheats }
-  const [plan] = plansOf(alone, { ...options, auditors: [auditor], newcomers: [] }, `${auditor}-`)
+  const [plan] = plansOf(alone, { ...options, auditors: [auditor], newcomers: [] }, name)
   return { ...plan!, startsEmpty: true }
 }

@@ -1,6 +1,7 @@
 // A user who makes purchases. Subclasses decide what it pays with: a real wallet, or a purse that signs anything. It
 // waits only for timers and services, so it also runs in virtual time.
 import { setMaxListeners } from 'node:events'
+import { basename, dirname } from 'node:path'
 import type { WalletHome } from '../../cli/wallet/wallet.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -41,6 +42,8 @@ export interface TokensGone {
   readonly isConsumed: (serial: string) => boolean
   /** The bank has kept what they were worth. */
   readonly isExpired: (serial: string) => boolean
+  /** The bank has issued the tokens of this order, which the wallet may never have fetched. */
+  readonly isFilled: (order: string) => boolean
 }
 
 /** Why the outcome of a payment is unknown although its auditor has approved it. */
@@ -89,8 +92,9 @@ export abstract class Shopper {
     setMaxListeners(0, this.leaving.signal)
   }
 
+  /** The name of its folder: a user with two keys has two. */
   get name(): string {
-    return this.home.name
+    return basename(dirname(this.home.store))
   }
 
   /** How many tokens it can spend now. */
@@ -144,8 +148,12 @@ export abstract class Shopper {
     if (free < needed) await this.#ordering
   }
 
-  /** Stops all waits: open payments become `unknown`. */
-  async close(): Promise<void> {
+  /** Stops all waits, also later ones: open payments become `unknown`. */
+  stopWaiting(): void {
     this.leaving.abort()
+  }
+
+  async close(): Promise<void> {
+    this.stopWaiting()
   }
 }

@@ -1,7 +1,7 @@
 // An honest user with a real wallet. Only the vendor may cheat in its purchases.
 
 import { atMost } from '../../cli/shared/timers.ts'
-import { type Entry, isOpenEntry, type PaymentEntry } from '../../cli/wallet/entries.ts'
+import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../cli/wallet/entries.ts'
 import { type Outcome, Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
@@ -156,11 +156,16 @@ export class WalletShopper extends Shopper {
     })
   }
 
-  held({ isConsumed, isExpired }: TokensGone): { free: number; pledged: number } {
+  get openOrders(): Withdrawal[] {
+    return this.wallet.book.openEntries.filter(entry => entry.kind === 'withdrawal')
+  }
+
+  held({ isConsumed, isExpired, isFilled }: TokensGone): { free: number; pledged: number } {
     const held = [...this.wallet.book.tokens.values()].filter(token => !isExpired(serialOf(token)))
     const free = held.filter(({ state }) => state.kind === 'free').length
     const pledged = held.filter(token => token.state.kind !== 'free' && !isConsumed(serialOf(token))).length
-    return { free, pledged }
+    const unfetched = this.openOrders.reduce((sum, { order, count }) => sum + (isFilled(order) ? count : 0), 0)
+    return { free, pledged: pledged + unfetched }
   }
 
   override async close(): Promise<void> {

@@ -79,12 +79,33 @@ export function drawExperiment(seed: number): Manifest {
   // unlike a till, a swindler does not show an auditor what its lost store had approved
   const isSwindled = seed % 10 === 6 && !manifest.faults.some(({ action }) => action === 'oldSnapshot')
   const load = { ...manifest.load, swindles: isSwindled ? 0.3 : 0 }
-  return { ...manifest, load, faults: [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)] }
+  const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
+  if (seed % 10 !== 9) return { ...manifest, load, faults }
+  const people = drawPeople(new Random(seed).fork(80), manifest)
+  // long enough to see that nobody deals with a revoked party any more
+  const settle = people.some(({ action }) => action === 'revoke') ? 3_000 : manifest.phases.settle
+  return { ...manifest, load, phases: { ...manifest.phases, settle }, faults: [...faults, ...people] }
+}
+
+const once = { lasts: undefined, every: undefined }
+
+/** The certificate of a vendor or a user is renewed, revoked, replaced, or revoked and then replaced. */
+function drawPeople(random: Random, { load, phases, faults }: Manifest): Fault[] {
+  const member = random.pick(load.channels ? ['till', 'client-1'] : ['vendor-1', 'user-1'])
+  // nobody books the deposits for a user's new key again
+  const isBankOld = faults.some(fault => fault.action === 'oldSnapshot' && fault.nodes.includes('bank'))
+  const steps = random.pick([
+    ['revoke'],
+    // users of a load are no processes that could be started again, and channels belong to a key
+    ...(member === 'user-1' ? [] : [['renew'], ['renew', 'revoke']]),
+    ...(load.channels || (member === 'user-1' && isBankOld) ? [] : [['admit'], ['revoke', 'admit']]),
+  ] as ('revoke' | 'renew' | 'admit')[][])
+  const times = steps.map(() => random.below(phases.faults)).sort((a, b) => a - b)
+  return steps.map((action, at) => ({ ...once, at: times[at]!, action, member }))
 }
 
 /** Most members that are revoked get a new key, and some second auditors are not there from the start. */
 function drawMembers(random: Random, { network, phases, faults }: Manifest): Fault[] {
-  const once = { lasts: undefined, every: undefined }
   const admitted = faults.flatMap((fault): Fault[] =>
     fault.action === 'revoke' && fault.member !== 'flooder' && random.chance(0.7)
       ? [{ ...once, at: random.between(fault.at, phases.faults - 1), action: 'admit', member: fault.member }]

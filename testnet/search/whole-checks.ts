@@ -142,10 +142,10 @@ const harmedIn = (run: Run): ReadonlySet<string> =>
 /** Milliseconds until a till asks an auditor again that was away for long. A user asks the till about as often. */
 const askedAgainMs = 2 * pauses.capMs
 
-/** I9: with everybody back, nothing stays open. Whoever stays revoked may leave something. */
+/** I9: with everybody back, nothing stays open. A bank or an auditor that stays revoked may leave something. */
 const allFinished: Checker = run => {
   const inquiry = new Inquiry('I9', 'what was begun comes to its end')
-  if (revokedIn(run).some(name => name !== floodClient)) return inquiry.finding()
+  if (revokedIn(run).some(name => /^(bank|auditor)/.test(name))) return inquiry.finding()
   inquiry.checked = 1
   for (const { what } of eventsOf(run, 'unfinished')) inquiry.broken(what)
   const honest = new Set([...eventsOf(run, 'user')].flatMap(({ user, isHonest }) => (isHonest ? [user] : [])))
@@ -153,7 +153,8 @@ const allFinished: Checker = run => {
   // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later
   const isLost = [...harmed].some(name => name.startsWith('auditor'))
   const healedAt = phaseAt(run, 'healed') ?? 0
-  let isAllTold = true
+  const revoked = [...eventsOf(run, 'revoked')].map(({ party }) => party)
+  let isAllTold = !revoked.includes('user-1')
   let pledged = 0
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
     const mayBeLost = at - latencyMs <= healedAt
@@ -162,6 +163,8 @@ const allFinished: Checker = run => {
     // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
     if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue
     isAllTold = false
+    // nor does a revoked one give receipts
+    if (reason === noReceipt && revokedIn(run).includes(vendor)) continue
     // a user of the load gives up some time after the deadline, even if everybody is still away or has just come back
     if (honest.has(user) && !isLost && at > healedAt + askedAgainMs)
       inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)

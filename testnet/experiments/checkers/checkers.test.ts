@@ -220,6 +220,15 @@ const spoiled: readonly (readonly [InvariantId, string, Spoil])[] = [
     'a record at another height than in the chain',
     change('record', isRecord, ({ height }) => ({ height: height + 1 })),
   ],
+  [
+    'I8',
+    'a sale to a user who was revoked long before',
+    history => {
+      const sale = { user: 'thief', vendor: 'vendor-1', payment: 'ab', tokens: 1, behaviour: 'honest', waited: false }
+      const delivered = { type: 'payment', ...sale, outcome: 'delivered', reason: undefined, latencyMs: 5 } as const
+      return add(19_000, delivered)(add(9_000, { type: 'revoked', party: 'thief' })(history))
+    },
+  ],
   ['I9', 'a verdict that comes too late', later(15_000, 3_000)],
   [
     'I9',

@@ -1,7 +1,7 @@
 // I8: whatever became final and was not refused was signed by someone entitled to that kind of record at its height: the right member, and not one
 // whose right had ended below (R6: membership and revocation count from the height after their own).
-import type { Checker } from '../history.ts'
-import { brief, counted, eventsOf, honestFinals, Inquiry } from './inquiry.ts'
+import type { Checker, Run } from '../history.ts'
+import { brief, counted, eventsOf, honestFinals, Inquiry, phaseAt, revokedIn } from './inquiry.ts'
 
 const roles: Readonly<Record<string, readonly string[]>> = {
   membership: ['authority'],
@@ -12,6 +12,25 @@ const roles: Readonly<Record<string, readonly string[]>> = {
   // valid by what is signed inside them, whichever member carries them
   channelOpen: ['bank', 'auditor'],
   channelClose: ['bank', 'auditor'],
+}
+
+/** Once its auditor can know of it, nothing is sold to a revoked user or by a revoked vendor. */
+function checkRevokedPeople(inquiry: Inquiry, run: Run): void {
+  const healedAt = phaseAt(run, 'healed') ?? 0
+  const hearsWithinMs = run.redialCapMs + run.timeoutMs + 4 * run.linkMs
+  for (const { party, at: revokedAt } of eventsOf(run, 'revoked')) {
+    const knownAt = Math.max(revokedAt, healedAt) + hearsWithinMs
+    // a user's new key has a name of its own here
+    const isDeadVendor = revokedIn(run).includes(party)
+    for (const { user, vendor, payment = '', outcome, at, latencyMs } of eventsOf(run, 'payment')) {
+      if (at - latencyMs <= knownAt || (user !== party && !(vendor === party && isDeadVendor))) continue
+      inquiry.checked += 1
+      if (outcome === 'delivered')
+        inquiry.broken(
+          `payment ${brief(payment)} is delivered ${Math.round(at - revokedAt)} ms after ${party} was revoked`,
+        )
+    }
+  }
 }
 
 export const signersEntitled: Checker = run => {
@@ -35,5 +54,6 @@ export const signersEntitled: Checker = run => {
       inquiry.broken(`${name}: signed as ${role || 'nobody'}, where it takes ${roles[kind].join(' or ')}`)
   }
   inquiry.restsOn(`${counted(inquiry.checked, 'record')}, ${refused} of them refused`)
+  checkRevokedPeople(inquiry, run)
   return inquiry.finding()
 }

@@ -1,9 +1,11 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
+import type { StatementOfJson } from '../../../cli/bank/json.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Market, Operator } from '../../load/market.ts'
 import { type Shopper, unlessBug } from '../../load/shopper.ts'
+import type { WalletShopper } from '../../load/wallet-shopper.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
 import type { MoneySeen, Seen } from '../history.ts'
@@ -42,6 +44,8 @@ interface Flushed {
 /** Books as their keepers tell them while they still run. */
 export interface BooksSeen {
   readonly issued: readonly BankRow[]
+  /** Orders that the bank has filled, of those users who still wait for one. */
+  readonly filled: ReadonlySet<string>
   readonly accounts: MoneySeen['books']
   readonly insurance: readonly Extract<Seen, { type: 'insurance' }>[]
 }
@@ -62,8 +66,18 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
   return flushed.every(isThrough => isThrough)
 }
 
+async function filledOrders({ bank }: Market, users: readonly WalletShopper[]): Promise<Set<string>> {
+  const waiting = users.filter(({ openOrders }) => openOrders.length > 0)
+  const statements = await Promise.all(waiting.map(({ key }) => bank<StatementOfJson>('GET', `/statement/${key}`)))
+  return new Set(statements.flatMap(({ rows }) => rows.flatMap(row => (row.kind === 'issue' ? row.reference : []))))
+}
+
 /** Asks bank and auditors for their books. Throws where one of them does not answer. */
-export async function readBooks(network: Market, signal: AbortSignal): Promise<BooksSeen> {
+export async function readBooks(
+  network: Market,
+  users: readonly WalletShopper[],
+  signal: AbortSignal,
+): Promise<BooksSeen> {
   const { files } = network
   const books = await atMost(answerLimitMs, network.bank<{ outstandingTokens: BankRow[] }>('GET', '/books'))
   if (!books) throw new MupibError('timeout', 'the bank does not show its books')
@@ -87,7 +101,7 @@ export async function readBooks(network: Market, signal: AbortSignal): Promise<B
   const accounts = checks.map(({ check, expected, found, faults: [fault] }) => {
     return { name: check, left: expected, right: found, fault }
   })
-  return { issued: books.outstandingTokens, accounts, insurance }
+  return { issued: books.outstandingTokens, filled: await filledOrders(network, users), accounts, insurance }
 }
 
 interface ShownBlock {
@@ -129,8 +143,8 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
 
 /** Counts every token where its holder, the bank or the ledger has it. */
 export function countMoney(
-  { issued, accounts }: BooksSeen,
-  { consumed, late }: StoredChain,
+  { issued, filled, accounts }: BooksSeen,
+  { consumed, returned, late }: StoredChain,
   holders: readonly Shopper[],
 ): MoneySeen {
   const sum = (of: (row: BankRow) => number): number => issued.reduce((total, row) => total + of(row), 0)
@@ -139,8 +153,9 @@ export function countMoney(
   // the bank books a publication only once auditors have had time to redeem
   const unbooked = [...late].filter(serial => !isBooked(serial))
   const gone = {
-    isConsumed: (serial: string) => consumed.has(serial),
+    isConsumed: (serial: string) => consumed.has(serial) || returned.has(serial),
     isExpired: (serial: string) => isBooked(serial) || late.has(serial),
+    isFilled: (order: string) => filled.has(order),
   }
   const held = holders.map(holder => holder.held(gone))
   const redeemed = sum(row => row.redeemed)

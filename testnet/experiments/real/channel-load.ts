@@ -80,13 +80,14 @@ export class ChannelLoad {
     await Promise.all(this.#clients.map(({ name }) => this.#field.start(name)))
   }
 
-  /** Waits until all channels are over. True where they are. */
+  /** Waits until all channels are over. True where they are. A revoked client never hears of that. */
   async drain(): Promise<boolean> {
     const { each, lasts, window } = this.#load
     const deadline = performance.now() + each * (lasts + window) + drainMarginMs
     const isOver = (client: Actor): boolean => linesOf(client).some(({ type }) => type === 'over')
     while (!this.#clients.every(isOver)) {
-      if (performance.now() >= deadline) return false
+      if (performance.now() >= deadline)
+        return this.#clients.every(client => isOver(client) || this.#field.revoked.has(client.name))
       await pause(250)
     }
     return true
@@ -113,7 +114,7 @@ export class ChannelLoad {
       const at = typeof time === 'number' ? time + since : undefined
       if (event === 'claim_failed') book.refused(till.name, String(channel), String(code), at)
     }
-    await book.close(this.#network, till, this.#clients)
+    await book.close(this.#network, till, this.#clients, this.#field.revoked.has(tillName))
   }
 }
 

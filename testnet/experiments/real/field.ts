@@ -60,8 +60,10 @@ export class Field {
   readonly #onStart = new Set<(name: string) => void>()
   /** Whose store is no longer what the process left. */
   readonly #replaced = new Set<string>()
-  /** Members whose certificate is dead. Validators do not let them in, so they never become ready again. */
+  /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
   readonly revoked = new Set<string>()
+  /** Vendors that have got a new key, and with it a new account. */
+  readonly rekeyed = new Set<Actor>()
   /** Auditors that have yet to join. Until then nothing starts them. */
   readonly #newcomers: Set<string>
   /** A member gets one new certificate after the other: each must fit the key that it has then. */

@@ -1,4 +1,6 @@
 // Bringing a process back whatever was done to it: continued, started, and where its store is damaged or lacks votes, emptied and let rejoin.
+import { unlessBug } from '../../load/shopper.ts'
+import { openAccounts } from '../../network/accounts.ts'
 import { damageCodes } from './damage.ts'
 import type { FaultContext } from './faults/fault.ts'
 
@@ -36,6 +38,16 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
   recorder.see({ type: 'life', node: name, state, code: 'needs_rejoin' })
   progress(`${name} lacks votes: it rejoins`)
   await rejoin(context, name)
+}
+
+/** Waits for new certificates, and does what their parties need if an old store came in between. */
+export async function finishCertifying(context: FaultContext): Promise<void> {
+  const { field, snapshots } = context
+  await field.whenCertified()
+  for (const name of field.parties) if (field.problem(name) === 'store_behind') await bringBack(context, name)
+  // an old copy of the bank lacks the accounts that were opened since
+  if (snapshots.has('bank') && field.rekeyed.size > 0)
+    await openAccounts(field.files, [...field.rekeyed]).catch(unlessBug)
 }
 
 /** Has a bank or an auditor take up what others hold of its lost store. Returns why it refuses, if it does. */

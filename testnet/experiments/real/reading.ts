@@ -5,7 +5,7 @@ import { openBankHome } from '../../../cli/bank/home.ts'
 import { getJson } from '../../../cli/shared/exchange.ts'
 import { codeOf } from '../../../node/faults.ts'
 import { answerDigest } from '../../load/probes.ts'
-import { unlessBug } from '../../load/shopper.ts'
+import { type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
@@ -69,9 +69,9 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
 }
 
 /** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
-async function agreedBooks({ context }: RealRun, signal: AbortSignal): Promise<BooksSeen> {
+async function agreedBooks({ context, purchases }: RealRun, signal: AbortSignal): Promise<BooksSeen> {
   for (let attempt = 1; ; attempt++) {
-    const all = await readBooks(context.network, signal)
+    const all = await readBooks(context.network, purchases.honest, signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...context.lost].some(till => name.startsWith(`${till} has delivered`))
@@ -187,8 +187,12 @@ export async function finishReading(run: RealRun, { progress }: EngineOptions): 
     best = seen.height
     chain = await readChain(actor)
   }
+  // whoever goes on with a key that was revoked or replaced has stolen it
+  const isHonest = (shopper: Shopper): boolean =>
+    shopper instanceof WalletShopper &&
+    !run.manifest.faults.some(fault => 'member' in fault && fault.member === shopper.name)
   for (const shopper of purchases.shoppers)
-    recorder.see({ type: 'user', user: shopper.name, key: shopper.key, isHonest: shopper instanceof WalletShopper })
+    recorder.see({ type: 'user', user: shopper.name, key: shopper.key, isHonest: isHonest(shopper) })
   const blocks = observer.blocks
   writeFinals(run, chain)
   if (chain) {

@@ -31,6 +31,8 @@ export interface StoredChain {
   readonly records: readonly StoredRecord[]
   /** Serials of the tokens that token blocks consumed. */
   readonly consumed: ReadonlySet<string>
+  /** Serials of the tokens that the bank took back. */
+  readonly returned: ReadonlySet<string>
   /** Serials of unused tokens that came to the ledger after their expiry. */
   readonly late: ReadonlySet<string>
 }
@@ -159,6 +161,7 @@ export function readChain(actor: Actor): Promise<StoredChain> {
     const members = new Members(genesis)
     const records: StoredRecord[] = []
     const consumed = new Set<string>()
+    const returned = new Set<string>()
     const late = new Set<string>()
     const firstUses = new Map<string, string>()
     for (let height = 1; height <= (chain.tipHeight() ?? 0); height++) {
@@ -180,6 +183,7 @@ export function readChain(actor: Actor): Promise<StoredChain> {
             if (token.reason === 'expired' && !firstUses.has(serial)) late.add(serial)
             if (token.use !== 'consumed') continue
             firstUses.set(serial, digest)
+            if (kind === 'return') returned.add(serial)
             // what its holder signed for another auditor counts for nothing
             if (kind === 'tokenBlock' && by.signer !== thiefClient) used.push(serial)
           }
@@ -188,6 +192,6 @@ export function readChain(actor: Actor): Promise<StoredChain> {
         records.push({ ...seen, ...detailsOf(record, user, verdicts['01']) })
       }
     }
-    return { records, consumed, late }
+    return { records, consumed, returned, late }
   })
 }

@@ -67,16 +67,21 @@ export class ChannelBook {
   }
 
   /** Reports how all channels ended. Throws if bank or till do not answer. */
-  async close(market: Market, till: Actor, clients: readonly Actor[]): Promise<void> {
+  async close(market: Market, till: Actor, clients: readonly Actor[], isTillRevoked = false): Promise<void> {
+    // a till does not take a revoked key for its operator's
+    if (!isTillRevoked) await this.#served(market, till)
+    await this.#statuses(market)
+    await this.#books(market, till, clients)
+    // last, because without the books every unit would look unpaid
+    for (const [channel, service] of this.#services) this.#see({ type: 'service', channel, ...service })
+  }
+
+  async #served(market: Market, till: Actor): Promise<void> {
     const { base } = serviceNamed(market.files.servicesFile, till.name, 'vendor')
     const asTill = ownService(identityOf(openVendorHome(till.folder)), base)
     const { channels } = await asTill<{ channels: TillChannel[] }>('GET', '/channels')
     for (const { channel, here } of channels)
       this.#services.set(channel, { ...(this.#services.get(channel) ?? nothing), delivered: here.served })
-    await this.#statuses(market)
-    await this.#books(market, till, clients)
-    // last, because without the books every unit would look unpaid
-    for (const [channel, service] of this.#services) this.#see({ type: 'service', channel, ...service })
   }
 
   async #statuses({ bank }: Market): Promise<void> {

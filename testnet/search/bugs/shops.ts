@@ -6,6 +6,24 @@ const watch = 'cli/vendor/channel-watch.ts'
 
 export const shopBugs: readonly PlantedBug[] = [
   bug(
+    'revoked-user-served',
+    'tills and auditors go on serving a user who was revoked',
+    change(
+      'cli/shared/identity.ts',
+      'if (this.#members.isDead(fingerprint) ||',
+      "if ((this.#members.isDead(fingerprint) && !(role === 'user' && BUG)) ||",
+    ),
+  ),
+  bug(
+    'receipt-of-new-key-refused',
+    'a wallet takes no receipt from a vendor that has got a new key since its offer',
+    change(
+      'cli/wallet/counterparties.ts',
+      'vendor.publicKey)) return vendor',
+      'vendor.publicKey) || BUG) return vendor',
+    ),
+  ),
+  bug(
     'delivered-while-pending',
     'the till delivers before the auditor has approved',
     change(

@@ -3,6 +3,8 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import * as authority from '../../../../cli/authority/authority.ts'
+import { readOwnCertificate } from '../../../../cli/shared/actor-home.ts'
+import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
@@ -38,37 +40,78 @@ function decide(
   })
 }
 
+const days = 30
+
+/** Banks and auditors are members of the ledger. Of vendors and users it knows only that they were revoked. */
+const isMember = (name: string): boolean => !/^(vendor|till|client|user)/.test(name)
+
+const folderOf = ({ field }: FaultContext, name: string): string =>
+  name.startsWith('user') ? path.join(field.files.usersFolder, name) : field.actor(name).folder
+
+const certificateIn = (folder: string): string => path.join(folder, 'certificate.pem')
+
 export const revoke: Begin<'revoke'> = async (context, { member }) => {
   decide(context, member, 'revocation', async asking => {
-    const { height } = await authority.revoke(asking, member, 'experiment')
+    const named = isMember(member) ? member : certificateIn(folderOf(context, member))
+    const { height } = await authority.revoke(asking, named, 'experiment')
     context.field.revoked.add(member)
+    context.recorder.see({ type: 'revoked', party: member })
+    // it goes on trying, but nobody will answer it any more
+    context.purchases.shoppers.find(({ name }) => name === member)?.stopWaiting()
     return `the certificate of ${member} is revoked at height ${height}`
   })
   return { nodes: [member], text: `certificate of ${member} revoked`, end: nothingToEnd }
 }
 
+/** Issues another certificate for the key of a vendor or a client, and returns its file. */
+async function reissue({ field, random }: FaultContext, asking: Asking, name: string): Promise<string> {
+  const { kind, folder, certificateFile } = field.actor(name)
+  const out = path.join(folder, `new-${random.word()}`)
+  const publicKey = toHex(readOwnCertificate(certificateFile).facts.publicKey)
+  await authority.issue(asking, name, { role: kind === 'vendor' ? kind : 'user', out, publicKey, days })
+  return certificateIn(out)
+}
+
 export const renew: Begin<'renew'> = async (context, { member }) => {
   const { field } = context
   decide(context, member, 'renewal', async asking => {
-    const { file, height } = await authority.renew(asking, member, { days: 30 })
+    const file = isMember(member)
+      ? (await authority.renew(asking, member, { days })).file
+      : await reissue(context, asking, member)
     await field.restart(member, () => fs.copyFileSync(file, field.actor(member).certificateFile))
-    return `${member} has had another certificate since height ${height}`
+    return `${member} has another certificate`
   })
   return { nodes: [member], text: `certificate of ${member} renewed`, end: nothingToEnd }
 }
 
+/** A bank, an auditor or a vendor goes on with a new key, and with its store. */
+async function replaceKey({ field, random, signal }: FaultContext, asking: Asking, name: string): Promise<void> {
+  const { kind, folder } = field.actor(name)
+  const out = path.join(folder, `new-${random.word()}`)
+  await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, days })
+  if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
+  else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), signal)
+  field.revoked.delete(name)
+  if (kind === 'vendor') field.rekeyed.add(field.actor(name))
+  await field.restart(name, () => {
+    for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
+  })
+}
+
+/** A user goes on with a new key in an empty wallet. So does the old wallet, as it would in the hands of a thief. */
+async function replaceWallet(context: FaultContext, asking: Asking, name: string): Promise<void> {
+  const { purchases, random, signal } = context
+  const label = `${name}-${random.word()}`
+  const out = folderOf(context, label)
+  await authority.issue(asking, name, { role: 'user', out, days })
+  fs.copyFileSync(path.join(folderOf(context, name), 'config.json'), path.join(out, 'config.json'))
+  await insist(() => purchases.addUser(label), signal)
+}
+
 export const admit: Begin<'admit'> = async (context, { member }) => {
-  const { field, random } = context
   decide(context, member, 'admission', async asking => {
-    const { kind, folder } = field.actor(member)
-    const out = path.join(folder, `new-${random.word()}`)
-    await authority.issue(asking, member, { role: kind === 'bank' ? kind : 'auditor', out, days: 30 })
-    const { height } = await authority.admit(asking, path.join(out, 'certificate.pem'), {})
-    field.revoked.delete(member)
-    await field.restart(member, () => {
-      for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
-    })
-    return `${member} has had another key since height ${height}`
+    await (member.startsWith('user') ? replaceWallet : replaceKey)(context, asking, member)
+    return `${member} has another key`
   })
   return { nodes: [member], text: `${member} admitted with a new key`, end: nothingToEnd }
 }
@@ -95,7 +138,7 @@ export const join: Begin<'join'> = async (context, { member }) => {
       if (refusal) throw refusal
     }
     await Promise.all(field.files.vendors.map(vendor => insist(() => accept(vendor), signal)))
-    await insist(() => purchases.addUserOf(member), signal)
+    await insist(() => purchases.addUser(`${member}-user-1`, member), signal)
     return `${member} has been a member since height ${height}`
   })
   return { nodes: [member], text: `${member} joins`, end: nothingToEnd }
