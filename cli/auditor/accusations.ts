@@ -16,6 +16,7 @@ import { signedCall } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { toJson } from '../shared/output.ts'
 import { type PresentedPayment, paymentDigest } from '../shared/payment.ts'
+import { decodeJson, put } from '../shared/rows.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import type { Context } from './context.ts'
@@ -117,10 +118,10 @@ export class Accusations {
   async #of(id: Digest, finding: Finding, listing: Listing): Promise<readonly string[]> {
     const key = actorKey(actorPrefixes.accusation, id)
     const row = this.#context.store.database.get(key)
-    if (row) return JSON.parse(Buffer.from(row).toString('utf8')) as string[]
+    if (row) return decodeJson<string[]>(row)
     const { evidence, isComplete } = await this.#make(finding, listing)
     const value = new TextEncoder().encode(toJson(evidence))
-    if (isComplete) await this.#context.write([{ operations: [{ type: 'put', key, value }] }])
+    if (isComplete) await this.#context.write([{ operations: [put(key, value)] }])
     return evidence
   }
 

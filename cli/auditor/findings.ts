@@ -1,7 +1,7 @@
 // What an auditor noticed that may prove misconduct, stored as received, with statements and payments. accusations.ts
 // decides whether it proves anything.
 
-import { readInPages, type WriteOp } from '../../node/storage/database.ts'
+import { readInPages } from '../../node/storage/database.ts'
 import { toBase64, toHex } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import { type SignedStatement, statementToJson } from '../../proto/statements.ts'
@@ -9,6 +9,7 @@ import { isoTime } from '../../proto/time.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { toJson } from '../shared/output.ts'
 import { userPaymentToJson } from '../shared/payment.ts'
+import { decodeJson, put } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange } from '../shared/store-keys.ts'
 import type { Change, Context } from './context.ts'
 import type { KeptPayment } from './payment-store.ts'
@@ -82,18 +83,13 @@ export class Findings {
     const content = toJson(finding)
     this.#context.log({ kind: 'finding', finding: finding.kind, payload: finding.payload, faults: finding.faults })
     const value = new TextEncoder().encode(toJson({ time: isoTime(Date.now()), finding }))
-    const operation: WriteOp = {
-      type: 'put',
-      key: actorKey(actorPrefixes.finding, sha256Hex(Buffer.from(content))),
-      value,
-    }
-    return { operations: [operation] }
+    return { operations: [put(actorKey(actorPrefixes.finding, sha256Hex(Buffer.from(content))), value)] }
   }
 
   /** Yields everything stored, in no particular order, with its id. */
   async *kept(): AsyncGenerator<{ readonly id: Digest; readonly finding: Finding }> {
     for await (const [key, row] of readInPages(this.#context.store.database, actorRange(actorPrefixes.finding))) {
-      const { finding } = JSON.parse(Buffer.from(row).toString('utf8')) as { finding: Finding }
+      const { finding } = decodeJson<{ finding: Finding }>(row)
       yield { id: toHex(key.subarray(1)), finding }
     }
   }

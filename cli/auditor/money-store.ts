@@ -8,6 +8,7 @@ import type { SignedStatement, StatementJson, Transfer } from '../../proto/state
 import { statementToJson } from '../../proto/statements.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { toJson } from '../shared/output.ts'
+import { decodeJson, drop, numberAt, put, putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import type { VendorTotals } from './settlement.ts'
 
@@ -72,8 +73,6 @@ export interface Redeemed {
 }
 
 const encode = (value: unknown): Uint8Array => new TextEncoder().encode(toJson(value))
-const decode = (row: Uint8Array): Record<string, unknown> =>
-  JSON.parse(Buffer.from(row).toString('utf8')) as Record<string, unknown>
 
 const bigintOf = (value: unknown): bigint => BigInt(String(value))
 
@@ -90,7 +89,7 @@ export class MoneyStore {
   }
 
   #readSettlement(payload: Digest, row: Uint8Array): Settlement {
-    const { worth, due, transfer, ...rest } = decode(row)
+    const { worth, due, transfer, ...rest } = decodeJson(row)
     return {
       ...(rest as unknown as Omit<Settlement, 'payload' | 'worth' | 'due' | 'transfer'>),
       payload,
@@ -102,17 +101,16 @@ export class MoneyStore {
 
   putSettlement({ payload, transfer, ...rest }: Settlement): WriteOp {
     const content = { ...rest, ...(transfer ? { transfer: statementToJson(transfer) } : {}) }
-    return { type: 'put', key: actorKey(actorPrefixes.settlement, payload), value: encode(content) }
+    return put(actorKey(actorPrefixes.settlement, payload), encode(content))
   }
 
-  /** Stores when the bank carried out a transfer, which may be long after the payment was settled. */
+  /** Returns when the bank carried out a transfer, which may be long after the payment was settled. */
   paidAt({ payload, time }: Settlement): number {
-    const row = this.#database.get(actorKey(actorPrefixes.paidLate, payload))
-    return row ? new Reader(row).u64() : time
+    return numberAt(this.#database, actorKey(actorPrefixes.paidLate, payload)) ?? time
   }
 
   putPaidLate(payload: Digest, time: number): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.paidLate, payload), value: new Writer(8).u64(time).finish() }
+    return putNumber(actorKey(actorPrefixes.paidLate, payload), time)
   }
 
   async *settlements(): AsyncGenerator<Settlement> {
@@ -123,14 +121,14 @@ export class MoneyStore {
   async vendorTotals(): Promise<Map<string, VendorTotals>> {
     const totals = new Map<string, VendorTotals>()
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.vendorTotals))) {
-      const { due, paid } = decode(row)
+      const { due, paid } = decodeJson(row)
       totals.set(toHex(key.subarray(1)), { due: bigintOf(due), paid: bigintOf(paid) })
     }
     return totals
   }
 
   putVendorTotals(vendor: string, totals: VendorTotals): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.vendorTotals, vendor), value: encode(totals) }
+    return put(actorKey(actorPrefixes.vendorTotals, vendor), encode(totals))
   }
 
   /** Returns the payments whose transfers are open or were recently confirmed, by number. */
@@ -143,18 +141,18 @@ export class MoneyStore {
 
   putOpenTransfer(number: number, payload: Digest): WriteOp {
     const value = new Writer(32).digest(payload).finish()
-    return { type: 'put', key: actorKey(actorPrefixes.openTransfer, number), value }
+    return put(actorKey(actorPrefixes.openTransfer, number), value)
   }
 
   dropOpenTransfer(number: number): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.openTransfer, number) }
+    return drop(actorKey(actorPrefixes.openTransfer, number))
   }
 
   /** Returns redemptions that are open or were recently confirmed, by number. */
   async openRedemptions(): Promise<Map<number, OpenRedemption>> {
     const open = new Map<number, OpenRedemption>()
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.openRedemption))) {
-      const { amount, ...rest } = decode(row)
+      const { amount, ...rest } = decodeJson(row)
       const redemption = { ...(rest as unknown as OpenRedemption), amount: bigintOf(amount) }
       open.set(numberOfKey(key), { ...redemption, isRepeat: this.redeemedAt(redemption) !== undefined })
     }
@@ -162,29 +160,28 @@ export class MoneyStore {
   }
 
   putOpenRedemption(number: number, redemption: OpenRedemption): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.openRedemption, number), value: encode(redemption) }
+    return put(actorKey(actorPrefixes.openRedemption, number), encode(redemption))
   }
 
   dropOpenRedemption(number: number): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.openRedemption, number) }
+    return drop(actorKey(actorPrefixes.openRedemption, number))
   }
 
   /** Records that the bank has paid. */
   putRedeemed({ user, number, bank }: OpenRedemption, redeemed: Redeemed): WriteOp {
-    const key = actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank))
-    return { type: 'put', key, value: encode(redeemed) }
+    return put(actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank)), encode(redeemed))
   }
 
   /** Returns when the bank confirmed a redemption, in milliseconds since 1970; undefined if it has not. */
   redeemedAt({ user, number, bank }: OpenRedemption): number | undefined {
     const row = this.#database.get(actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank)))
-    return row && Number(decode(row).time)
+    return row && Number(decodeJson(row).time)
   }
 
   /** Yields what a bank has paid for since a time. */
   async *redeemedSince(bank: string, time: number): AsyncGenerator<OpenRedemption> {
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.redeemed))) {
-      const redeemed = decode(row)
+      const redeemed = decodeJson(row)
       if (redeemed.bank !== bank || Number(redeemed.time) < time) continue
       const [user, number] = [toHex(key.subarray(1, 33)), numberOfKey(key.subarray(0, 41))]
       yield { user, number, bank, amount: bigintOf(redeemed.amount), isRepeat: true }
@@ -193,8 +190,7 @@ export class MoneyStore {
 
   /** Records what a block cost because a bank had not published its tokens. */
   putBankLoss(user: string, number: number, bank: string, amount: bigint): WriteOp {
-    const key = actorKey(actorPrefixes.bankLoss, user, number, Buffer.from(bank))
-    return { type: 'put', key, value: new Writer(8).u64(amount).finish() }
+    return putNumber(actorKey(actorPrefixes.bankLoss, user, number, Buffer.from(bank)), amount)
   }
 
   /** Yields what banks have cost in this way. */
@@ -205,34 +201,32 @@ export class MoneyStore {
 
   /** Returns when a bank last started, according to its latest reply. */
   bankStart(bank: string): number | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.bankStart, Buffer.from(bank)))
-    return row && new Reader(row).u64()
+    return numberAt(this.#database, actorKey(actorPrefixes.bankStart, Buffer.from(bank)))
   }
 
   putBankStart(bank: string, startedAt: number): WriteOp {
-    const key = actorKey(actorPrefixes.bankStart, Buffer.from(bank))
-    return { type: 'put', key, value: new Writer(8).u64(startedAt).finish() }
+    return putNumber(actorKey(actorPrefixes.bankStart, Buffer.from(bank)), startedAt)
   }
 
   /** Returns what banks paid for a block. */
   async redeemed(user: string, number: number): Promise<Redeemed[]> {
     const redeemed: Redeemed[] = []
     for await (const [, row] of this.#database.iterate(actorRange(actorPrefixes.redeemed, user, number))) {
-      const { amount, ...rest } = decode(row)
+      const { amount, ...rest } = decodeJson(row)
       redeemed.push({ ...(rest as unknown as Redeemed), amount: bigintOf(amount) })
     }
     return redeemed
   }
 
   putBlockBooks(user: string, number: number, books: KeptBlockBooks): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.blockBooks, user, number), value: encode(books) }
+    return put(actorKey(actorPrefixes.blockBooks, user, number), encode(books))
   }
 
   /** Yields the books of one user or of all, in order of their keys, with each user's blocks in order. */
   async *blockBooks(user?: string): AsyncGenerator<{ user: string; number: number; books: KeptBlockBooks }> {
     const range = actorRange(actorPrefixes.blockBooks, ...(user === undefined ? [] : [user]))
     for await (const [key, row] of this.#database.iterate(range))
-      yield { user: toHex(key.subarray(1, 33)), number: numberOfKey(key), books: readBooks(decode(row)) }
+      yield { user: toHex(key.subarray(1, 33)), number: numberOfKey(key), books: readBooks(decodeJson(row)) }
   }
 }
 

@@ -15,6 +15,7 @@ import {
 import { readGroup, type TokenGroup, writeGroup } from '../../proto/token.ts'
 import { informationLimits } from '../shared/information.ts'
 import type { PresentedPayment, UserPayment } from '../shared/payment.ts'
+import { drop, put } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 
 /** A payment as a vendor sends it. */
@@ -109,11 +110,11 @@ export class PaymentStore {
 
   putAuthorization(authorization: SignedStatement<Authorization>): WriteOp {
     const key = actorKey(actorPrefixes.authorization, authorization.statement.payload)
-    return { type: 'put', key, value: writeStatement(new Writer(256), authorization).finish() }
+    return put(key, writeStatement(new Writer(256), authorization).finish())
   }
 
   dropAuthorization(payment: Digest): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.authorization, payment) }
+    return drop(actorKey(actorPrefixes.authorization, payment))
   }
 
   presented(payment: Digest): KeptPayment | undefined {
@@ -147,12 +148,12 @@ export class PaymentStore {
     writePayment(writeStatement(writer, kept.presentation), kept.payment)
     const { holder, time, signature } = kept.payment
     return [
-      { type: 'put', key: actorKey(actorPrefixes.presented, digest), value: writer.finish() },
+      put(actorKey(actorPrefixes.presented, digest), writer.finish()),
       this.putMark(holder, { digest, time, signature }),
     ]
   }
 
   putMark(holder: Uint8Array, { digest, time, signature }: PaymentMark): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.paymentByUser, holder, time, digest), value: signature }
+    return put(actorKey(actorPrefixes.paymentByUser, holder, time, digest), signature)
   }
 }

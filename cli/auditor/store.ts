@@ -7,6 +7,7 @@ import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type SignedRecord, type TokenBlock, type TrustTerms } from '../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
+import { drop, listRows, put } from '../shared/rows.ts'
 import type { Head } from '../shared/sequence.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import { PaymentStore } from './payment-store.ts'
@@ -95,7 +96,7 @@ export class AuditorStore {
 
   putUser(user: string, { last, lastSequence, lastPending, terms }: KeptUser): WriteOp {
     const writer = new Writer(64).u64(last.number).digest(last.digest).u64(lastSequence).boolean(lastPending)
-    return { type: 'put', key: actorKey(actorPrefixes.user, user), value: writeTerms(writer, terms).finish() }
+    return put(actorKey(actorPrefixes.user, user), writeTerms(writer, terms).finish())
   }
 
   block(user: string, number: number): KeptBlock | undefined {
@@ -120,11 +121,11 @@ export class AuditorStore {
 
   putOpenPayment(user: string, { sequence, digest, payment }: KeptOpenPayment): WriteOp {
     const value = new Writer(80).digest(digest).fixed(payment.vendor, 32).u64(payment.worth).finish()
-    return { type: 'put', key: actorKey(actorPrefixes.openPayment, user, sequence), value }
+    return put(actorKey(actorPrefixes.openPayment, user, sequence), value)
   }
 
   dropOpenPayment(user: string, sequence: number): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.openPayment, user, sequence) }
+    return drop(actorKey(actorPrefixes.openPayment, user, sequence))
   }
 
   /** Returns a user's payments that no block has decided, in order. */
@@ -148,12 +149,8 @@ export class AuditorStore {
     for (const sequence of sequences) writer.u64(sequence)
     const names = new Set(groups.map(({ bank, publication }) => `${bank}/${publication}`))
     return [
-      { type: 'put', key: actorKey(actorPrefixes.block, user, number), value: writer.finish() },
-      ...[...names].map(name => ({
-        type: 'put' as const,
-        key: this.#publicationKey(name, user, number),
-        value: new Uint8Array(0),
-      })),
+      put(actorKey(actorPrefixes.block, user, number), writer.finish()),
+      ...[...names].map(name => put(this.#publicationKey(name, user, number))),
     ]
   }
 
@@ -163,19 +160,21 @@ export class AuditorStore {
   }
 
   putLostBlock(user: string, number: number, digest: Digest): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.lostBlock, user, number), value: bytesOfHex(digest) }
+    return put(actorKey(actorPrefixes.lostBlock, user, number), bytesOfHex(digest))
   }
 
   dropLostBlock({ user, number }: LostBlock): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.lostBlock, user, number) }
+    return drop(actorKey(actorPrefixes.lostBlock, user, number))
   }
 
   /** Returns own blocks that the ledger has and this store lacks, by user and number. */
-  async lostBlocks(): Promise<LostBlock[]> {
-    const lost: LostBlock[] = []
-    for await (const [key, digest] of this.database.iterate(actorRange(actorPrefixes.lostBlock)))
-      lost.push({ user: toHex(key.subarray(1, 33)), number: numberOfKey(key), digest: toHex(digest) })
-    return lost
+  lostBlocks(): Promise<LostBlock[]> {
+    const range = actorRange(actorPrefixes.lostBlock)
+    return listRows(this.database, range, (key, digest) => ({
+      user: toHex(key.subarray(1, 33)),
+      number: numberOfKey(key),
+      digest: toHex(digest),
+    }))
   }
 
   /** Returns when the auditor last started without all that an earlier store held; undefined before its first start. */
@@ -191,16 +190,12 @@ export class AuditorStore {
   }
 
   putRecovery({ at, isComplete }: Recovery): WriteOp {
-    return {
-      type: 'put',
-      key: actorKey(actorPrefixes.recovery),
-      value: new Writer(9).u64(at).boolean(isComplete).finish(),
-    }
+    return put(actorKey(actorPrefixes.recovery), new Writer(9).u64(at).boolean(isComplete).finish())
   }
 
   /** Deletes a block that the ledger refused. Its number is used again. */
   dropBlock(user: string, number: number): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.block, user, number) }
+    return drop(actorKey(actorPrefixes.block, user, number))
   }
 
   putBlockAnswer(user: string, number: number, { answer, latencyMs }: KeptBlockAnswer): WriteOp {
@@ -208,22 +203,17 @@ export class AuditorStore {
       .u64(Math.round(latencyMs * 1_000))
       .bytes(encodeRecordAnswer(answer))
       .finish()
-    return { type: 'put', key: actorKey(actorPrefixes.blockAnswer, user, number), value }
+    return put(actorKey(actorPrefixes.blockAnswer, user, number), value)
   }
 
   /** Returns all users who have ever paid here. */
-  async users(): Promise<string[]> {
-    const users: string[] = []
-    for await (const [key] of this.database.iterate(actorRange(actorPrefixes.user))) users.push(toHex(key.subarray(1)))
-    return users
+  users(): Promise<string[]> {
+    return listRows(this.database, actorRange(actorPrefixes.user), key => toHex(key.subarray(1)))
   }
 
   /** Returns users and numbers of the blocks with tokens of a publication. */
-  async blocksWith(bank: Digest, publication: number): Promise<{ user: string; number: number }[]> {
-    const found: { user: string; number: number }[] = []
+  blocksWith(bank: Digest, publication: number): Promise<{ user: string; number: number }[]> {
     const range = actorRange(actorPrefixes.blockByPublication, bytesOfHex(bank), publication)
-    for await (const [key] of this.database.iterate(range))
-      found.push({ user: toHex(key.subarray(41, 73)), number: numberOfKey(key) })
-    return found
+    return listRows(this.database, range, key => ({ user: toHex(key.subarray(41, 73)), number: numberOfKey(key) }))
   }
 }

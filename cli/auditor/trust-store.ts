@@ -5,6 +5,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
+import { listRows, numberAt, put, putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange } from '../shared/store-keys.ts'
 
 /** A user's γ and W after `sequence` blocks. */
@@ -59,24 +60,18 @@ export class TrustStore {
   }
 
   /** Returns at most so many users with a decided block. */
-  async users(limit: number): Promise<string[]> {
-    const users: string[] = []
-    for await (const [key] of this.#database.iterate({ ...actorRange(actorPrefixes.trust), limit }))
-      users.push(toHex(key.subarray(1)))
-    return users
+  users(limit: number): Promise<string[]> {
+    return listRows(this.#database, { ...actorRange(actorPrefixes.trust), limit }, key => toHex(key.subarray(1)))
   }
 
   putTrustState(user: string, { sequence, gamma, blockSize, terms }: KeptTrust): WriteOp {
     const writer = writeTerms(new Writer(32).u64(sequence).u64(gamma).u32(blockSize), terms)
-    return { type: 'put', key: actorKey(actorPrefixes.trust, user), value: writer.finish() }
+    return put(actorKey(actorPrefixes.trust, user), writer.finish())
   }
 
   /** Returns what the ledger certified about a user's blocks, in order, without the payments. */
-  async steps(user: string): Promise<RecordAnswer[]> {
-    const steps: RecordAnswer[] = []
-    for await (const [, row] of this.#database.iterate(actorRange(actorPrefixes.trustStep, user)))
-      steps.push(decodeRecordAnswer(row))
-    return steps
+  steps(user: string): Promise<RecordAnswer[]> {
+    return listRows(this.#database, actorRange(actorPrefixes.trustStep, user), (_, row) => decodeRecordAnswer(row))
   }
 
   /** Returns one of those; it must be stored. */
@@ -87,7 +82,7 @@ export class TrustStore {
   putStep(user: string, sequence: number, answer: RecordAnswer): WriteOp {
     // a proof about the record as a whole needs none of its payments
     const value = encodeRecordAnswer({ ...answer, transactionLeaves: [] })
-    return { type: 'put', key: actorKey(actorPrefixes.trustStep, user, sequence), value }
+    return put(actorKey(actorPrefixes.trustStep, user, sequence), value)
   }
 
   /** By public key in hex. */
@@ -106,15 +101,14 @@ export class TrustStore {
   putPerson(user: string, { name, replacedKeys }: Person): WriteOp {
     const writer = new Writer(64 + 32 * replacedKeys.length).text(name).u32(replacedKeys.length)
     for (const key of replacedKeys) writer.digest(key)
-    return { type: 'put', key: actorKey(actorPrefixes.person, user), value: writer.finish() }
+    return put(actorKey(actorPrefixes.person, user), writer.finish())
   }
 
   height(): number {
-    const row = this.#database.get(heightKey)
-    return row ? new Reader(row).u64() : 0
+    return numberAt(this.#database, heightKey) ?? 0
   }
 
   putHeight(height: number): WriteOp {
-    return { type: 'put', key: heightKey, value: new Writer(8).u64(height).finish() }
+    return putNumber(heightKey, height)
   }
 }

@@ -9,6 +9,7 @@ import { signatureBytes } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Role } from '../../proto/records.ts'
 import { decodeStatement, type SignedStatement, type Transfer } from '../../proto/statements.ts'
+import { listRows, numberAt, put, putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import {
   type AccountId,
@@ -59,7 +60,6 @@ const accountBytesMax = 80
 /** Longest reference, in bytes: the operator's text, or a digest in hex with an addition. */
 export const referenceBytesMax = 256
 
-const nothing = new Uint8Array(0)
 const accountBytes = (account: AccountId): Uint8Array =>
   isOwnAccount(account) ? new TextEncoder().encode(account) : bytesOfHex(account)
 
@@ -162,25 +162,22 @@ export class AccountStore implements BooksView {
   }
 
   /** Returns all accounts, by key. */
-  async accounts(): Promise<Account[]> {
-    const accounts: Account[] = []
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.account)))
-      accounts.push(decodeAccount(toHex(key.subarray(1)), row))
-    return accounts
+  accounts(): Promise<Account[]> {
+    const range = actorRange(actorPrefixes.account)
+    return listRows(this.#database, range, (key, row) => decodeAccount(toHex(key.subarray(1)), row))
   }
 
   putAccount({ key, name, role, certificate, openedAt }: Account): WriteOp[] {
     const value = new Writer(512).text(name).u8(partyRoles.indexOf(role)).bytes(certificate).u64(openedAt).finish()
     return [
-      { type: 'put', key: actorKey(actorPrefixes.account, key), value },
-      { type: 'put', key: nameKey(role, name), value: bytesOfHex(key) },
+      put(actorKey(actorPrefixes.account, key), value),
+      put(nameKey(role, name), bytesOfHex(key)),
       this.#putBalance(key, 0n),
     ]
   }
 
   #putBalance(account: AccountId, balance: bigint): WriteOp {
-    const key = actorKey(actorPrefixes.balance, accountBytes(account))
-    return { type: 'put', key, value: writeSigned(new Writer(9), balance).finish() }
+    return put(actorKey(actorPrefixes.balance, accountBytes(account)), writeSigned(new Writer(9), balance).finish())
   }
 
   balanceOf(account: AccountId): bigint | undefined {
@@ -189,8 +186,7 @@ export class AccountStore implements BooksView {
   }
 
   lastEntry(): number {
-    const row = this.#database.get(actorKey(actorPrefixes.lastEntry))
-    return row ? new Reader(row).u64() : 0
+    return numberAt(this.#database, actorKey(actorPrefixes.lastEntry)) ?? 0
   }
 
   entry(number: number): Entry | undefined {
@@ -199,8 +195,8 @@ export class AccountStore implements BooksView {
   }
 
   entryOf(kind: EntryKind, scope: AccountId | '', reference: string): Entry | undefined {
-    const row = this.#database.get(referenceKey(kind, scope, reference))
-    return row && this.entry(new Reader(row).u64())
+    const number = numberAt(this.#database, referenceKey(kind, scope, reference))
+    return number === undefined ? undefined : this.entry(number)
   }
 
   /** Yields the whole journal, in order. */
@@ -221,24 +217,19 @@ export class AccountStore implements BooksView {
     for (const entry of draft.entries) {
       const { number, kind, scope, reference, postings } = entry
       operations.push(
-        { type: 'put', key: actorKey(actorPrefixes.entry, number), value: encodeEntry(entry) },
-        { type: 'put', key: referenceKey(kind, scope, reference), value: new Writer(8).u64(number).finish() },
+        put(actorKey(actorPrefixes.entry, number), encodeEntry(entry)),
+        putNumber(referenceKey(kind, scope, reference), number),
       )
       for (const { account } of postings)
-        if (!isOwnAccount(account))
-          operations.push({ type: 'put', key: actorKey(actorPrefixes.posting, account, number), value: nothing })
+        if (!isOwnAccount(account)) operations.push(put(actorKey(actorPrefixes.posting, account, number)))
     }
-    if (draft.entries.length > 0) {
-      const value = new Writer(8).u64(draft.lastEntry()).finish()
-      operations.push({ type: 'put', key: actorKey(actorPrefixes.lastEntry), value })
-    }
+    if (draft.entries.length > 0) operations.push(putNumber(actorKey(actorPrefixes.lastEntry), draft.lastEntry()))
     return operations
   }
 
   /** Stores that the bank started, and the time of the last entry in its books. */
   putStart(startedAt: number): WriteOp {
-    const value = new Writer(8).u64(this.entry(this.lastEntry())?.time ?? 0).finish()
-    return { type: 'put', key: actorKey(actorPrefixes.bankStarted, startedAt), value }
+    return putNumber(actorKey(actorPrefixes.bankStarted, startedAt), this.entry(this.lastEntry())?.time ?? 0)
   }
 
   /**
@@ -259,32 +250,27 @@ export class AccountStore implements BooksView {
 
   putRedemption({ record, auditor, user, number, tokens, amount, time }: Redemption): WriteOp {
     const value = new Writer(100).digest(auditor).digest(user).u64(number).u32(tokens).u64(amount).u64(time).finish()
-    return { type: 'put', key: actorKey(actorPrefixes.redemption, record), value }
+    return put(actorKey(actorPrefixes.redemption, record), value)
   }
 
-  async redemptions(): Promise<Redemption[]> {
-    const redemptions: Redemption[] = []
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.redemption)))
-      redemptions.push(decodeRedemption(toHex(key.subarray(1)), row))
-    return redemptions
+  redemptions(): Promise<Redemption[]> {
+    const range = actorRange(actorPrefixes.redemption)
+    return listRows(this.#database, range, (key, row) => decodeRedemption(toHex(key.subarray(1)), row))
   }
 
   putTransfer({ signed, auditor, entry }: KeptTransfer): WriteOp {
     const value = new Writer(512).bytes(signed.content).fixed(signed.signature, signatureBytes).u64(entry).finish()
-    return { type: 'put', key: actorKey(actorPrefixes.transfer, auditor, signed.statement.payload), value }
+    return put(actorKey(actorPrefixes.transfer, auditor, signed.statement.payload), value)
   }
 
   /**
    * Returns an auditor's transfers that were paid, ordered by the digests of their payments: at most `limit` after a
    * given one.
    */
-  async transfersOf(auditor: AccountId, after: Digest | undefined, limit: number): Promise<KeptTransfer[]> {
+  transfersOf(auditor: AccountId, after: Digest | undefined, limit: number): Promise<KeptTransfer[]> {
     const range = actorRange(actorPrefixes.transfer, auditor)
     const gte = after === undefined ? range.gte : actorKey(actorPrefixes.transfer, auditor, after, Uint8Array.of(0))
-    const transfers: KeptTransfer[] = []
-    for await (const [, row] of this.#database.iterate({ ...range, gte, limit }))
-      transfers.push(decodeTransfer(auditor, row))
-    return transfers
+    return listRows(this.#database, { ...range, gte, limit }, (_, row) => decodeTransfer(auditor, row))
   }
 
   /** Returns the last of them. */

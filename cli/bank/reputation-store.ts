@@ -2,10 +2,11 @@
 // on evidence that anybody can check, by the table below, once for each kind and channel, and never rises. Both
 // parties of a channel need more than 50.
 import type { Database, WriteOp } from '../../node/storage/database.ts'
-import { Reader, toHex, Writer } from '../../proto/bytes.ts'
+import { Reader, toHex } from '../../proto/bytes.ts'
 import { parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import type { AccountStore } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
@@ -58,7 +59,7 @@ export class ReputationStore {
   /** Stores a finding, once for each kind and channel. Repeating it only changes the time. */
   put(key: AccountId, { kind, channel, time }: Omit<Finding, 'severity'>): WriteOp {
     const row = actorKey(actorPrefixes.misconduct, key, misconducts[kind].tag, channel)
-    return { type: 'put', key: row, value: new Writer(8).u64(time).finish() }
+    return putNumber(row, time)
   }
 
   has(key: AccountId, { kind, channel }: Pick<Finding, 'kind' | 'channel'>): boolean {

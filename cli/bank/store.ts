@@ -9,6 +9,7 @@ import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type Publication, type SignedRecord } from '../../proto/records.ts'
 import { OwnRecordStore } from '../shared/own-record-store.ts'
 import type { OwnRecords } from '../shared/own-records.ts'
+import { drop, listRows, numberAt, put, putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import { readSigned, writeSigned } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
@@ -118,17 +119,15 @@ export class BankStore {
 
   /** Returns the number up to which publications are to be submitted. */
   publishUpTo(): number {
-    const row = this.#database.get(actorKey(actorPrefixes.publishUpTo))
-    return row ? new Reader(row).u64() : 0
+    return numberAt(this.#database, actorKey(actorPrefixes.publishUpTo)) ?? 0
   }
 
   putPublication(issued: Issued): WriteOp {
-    const key = actorKey(actorPrefixes.publication, issued.record.record.number)
-    return { type: 'put', key, value: encodeIssued(issued) }
+    return put(actorKey(actorPrefixes.publication, issued.record.record.number), encodeIssued(issued))
   }
 
   putPublishUpTo(number: number): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.publishUpTo), value: new Writer(8).u64(number).finish() }
+    return putNumber(actorKey(actorPrefixes.publishUpTo), number)
   }
 
   order(holder: AccountId, order: string): PaidOrder | undefined {
@@ -137,11 +136,9 @@ export class BankStore {
   }
 
   /** Returns the orders of an account. */
-  async ordersOf(holder: AccountId): Promise<PaidOrder[]> {
-    const orders: PaidOrder[] = []
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.order, holder)))
-      orders.push(decodeOrder(holder, toHex(key.subarray(33)), row))
-    return orders
+  ordersOf(holder: AccountId): Promise<PaidOrder[]> {
+    const range = actorRange(actorPrefixes.order, holder)
+    return listRows(this.#database, range, (key, row) => decodeOrder(holder, toHex(key.subarray(33)), row))
   }
 
   /** Stores an order. One that is neither published nor refused is open. */
@@ -150,23 +147,17 @@ export class BankStore {
     const openKey = actorKey(actorPrefixes.openOrder, entry)
     const isOpen = publication === 0 && refusal === undefined
     return [
-      { type: 'put', key: actorKey(actorPrefixes.order, holder, order), value: encodeOrder(paid) },
+      put(actorKey(actorPrefixes.order, holder, order), encodeOrder(paid)),
       isOpen
-        ? {
-            type: 'put',
-            key: openKey,
-            value: new Writer(48).fixed(holder, 32).fixed(bytesOfHex(order), orderBytes).finish(),
-          }
-        : { type: 'delete', key: openKey },
+        ? put(openKey, new Writer(48).fixed(holder, 32).fixed(bytesOfHex(order), orderBytes).finish())
+        : drop(openKey),
     ]
   }
 
   /** Returns paid orders that are not in a publication, oldest first. */
-  async openOrders(): Promise<PaidOrder[]> {
-    const orders: PaidOrder[] = []
-    for await (const [, row] of this.#database.iterate(actorRange(actorPrefixes.openOrder)))
-      orders.push(this.order(toHex(row.subarray(0, 32)), toHex(row.subarray(32)))!)
-    return orders
+  openOrders(): Promise<PaidOrder[]> {
+    const range = actorRange(actorPrefixes.openOrder)
+    return listRows(this.#database, range, (_, row) => this.order(toHex(row.subarray(0, 32)), toHex(row.subarray(32)))!)
   }
 
   tokenUse(publication: number): TokenUse | undefined {
@@ -177,20 +168,20 @@ export class BankStore {
   putTokenUse(publication: number, { bank, value, expiry, counts, used }: TokenUse): WriteOp {
     const writer = new Writer(used.length + 68).digest(bank).u64(value).u64(expiry)
     writer.u32(counts.issued).u32(counts.redeemed).u32(counts.returned).u32(counts.expired)
-    return { type: 'put', key: actorKey(actorPrefixes.tokenUse, publication), value: writer.bytes(used).finish() }
+    return put(actorKey(actorPrefixes.tokenUse, publication), writer.bytes(used).finish())
   }
 
   dropTokenUse(publication: number): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.tokenUse, publication) }
+    return drop(actorKey(actorPrefixes.tokenUse, publication))
   }
 
   /** Notes that the publication's unspent tokens will have to be booked as expired. */
   putExpiring(expiry: number, publication: number): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.expiring, expiry, publication), value: new Uint8Array(0) }
+    return put(actorKey(actorPrefixes.expiring, expiry, publication))
   }
 
   dropExpiring(expiry: number, publication: number): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.expiring, expiry, publication) }
+    return drop(actorKey(actorPrefixes.expiring, expiry, publication))
   }
 
   /** Yields publications whose unspent tokens are not booked as expired yet, earliest expiry first. */
@@ -206,23 +197,20 @@ export class BankStore {
 
   putRecovering(isRecovering: boolean): WriteOp {
     const key = actorKey(actorPrefixes.recovery)
-    return isRecovering ? { type: 'put', key, value: new Uint8Array(0) } : { type: 'delete', key }
+    return isRecovering ? put(key) : drop(key)
   }
 
   /** Returns a lost store's publications with tokens of unknown holders. */
-  async unclaimed(): Promise<number[]> {
-    const numbers: number[] = []
-    for await (const [key] of this.#database.iterate(actorRange(actorPrefixes.unclaimed)))
-      numbers.push(numberOfKey(key))
-    return numbers
+  unclaimed(): Promise<number[]> {
+    return listRows(this.#database, actorRange(actorPrefixes.unclaimed), numberOfKey)
   }
 
   putUnclaimed(publication: number): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.unclaimed, publication), value: new Uint8Array(0) }
+    return put(actorKey(actorPrefixes.unclaimed, publication))
   }
 
   dropUnclaimed(publication: number): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.unclaimed, publication) }
+    return drop(actorKey(actorPrefixes.unclaimed, publication))
   }
 
   /**
@@ -238,23 +226,19 @@ export class BankStore {
 
   putDebt(account: AccountId, amount: bigint): WriteOp {
     const key = actorKey(actorPrefixes.debt, account)
-    return amount === 0n
-      ? { type: 'delete', key }
-      : { type: 'put', key, value: writeSigned(new Writer(9), amount).finish() }
+    return amount === 0n ? drop(key) : put(key, writeSigned(new Writer(9), amount).finish())
   }
 
   /** Returns the number of the return with this payment. */
   returnOf(payload: Digest): number | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.returnByPayload, payload))
-    return row && new Reader(row).u64()
+    return numberAt(this.#database, actorKey(actorPrefixes.returnByPayload, payload))
   }
 
   putReturnOf(payload: Digest, number: number): WriteOp {
-    const key = actorKey(actorPrefixes.returnByPayload, payload)
-    return { type: 'put', key, value: new Writer(8).u64(number).finish() }
+    return putNumber(actorKey(actorPrefixes.returnByPayload, payload), number)
   }
 
   dropReturnOf(payload: Digest): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.returnByPayload, payload) }
+    return drop(actorKey(actorPrefixes.returnByPayload, payload))
   }
 }

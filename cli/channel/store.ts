@@ -20,6 +20,7 @@ import type { CertificateFacts } from '../../proto/records.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
 import type { PartyHome } from '../shared/actor-home.ts'
+import { drop, listRows, numberAt, put, putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 
 /** Phases of either side; their order gives the stored numbers. */
@@ -56,7 +57,6 @@ export interface ChannelChange {
 
 const ownBytesMax = 4096
 const claimBytesMax = 256
-const put = (key: Uint8Array, value: Uint8Array): WriteOp => ({ type: 'put', key, value })
 
 export class ChannelStore {
   readonly database: Database
@@ -79,11 +79,8 @@ export class ChannelStore {
     return { channel, own, terms: readTerms(reader) }
   }
 
-  async channels(): Promise<Digest[]> {
-    const found: Digest[] = []
-    for await (const [key] of this.database.iterate(actorRange(actorPrefixes.channel)))
-      found.push(toHex(key.subarray(1, 33)))
-    return found
+  channels(): Promise<Digest[]> {
+    return listRows(this.database, actorRange(actorPrefixes.channel), key => toHex(key.subarray(1, 33)))
   }
 
   /** Writes everything in one synced write. */
@@ -129,7 +126,7 @@ export class ChannelStore {
 
   /** Deletes a channel that never opened. Its client may offer it again. */
   drop(channel: Digest): Promise<void> {
-    return this.database.write([{ type: 'delete', key: actorKey(actorPrefixes.channel, channel) }], { sync: true })
+    return this.database.write([drop(actorKey(actorPrefixes.channel, channel))], { sync: true })
   }
 
   /** Returns the channel's last certified status. */
@@ -147,14 +144,13 @@ export class ChannelStore {
 
   /** Returns the height up to which a relay has reported on channels. */
   toldHeight(by: string): number {
-    const value = this.database.get(actorKey(actorPrefixes.channelTold, Buffer.from(by)))
-    return value ? new Reader(value).u64() : 0
+    return numberAt(this.database, actorKey(actorPrefixes.channelTold, Buffer.from(by))) ?? 0
   }
 
   putToldHeight(by: string, height: number): Promise<void> {
     const key = actorKey(actorPrefixes.channelTold, Buffer.from(by))
     // not synced: after a crash it is reported again, which changes nothing
-    return this.database.write([put(key, new Writer(8).u64(height).finish())], { sync: false })
+    return this.database.write([putNumber(key, height)], { sync: false })
   }
 
   /** Returns the fingerprint of a client's certificate. */

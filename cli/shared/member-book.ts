@@ -1,7 +1,7 @@
 // Stores the authority's records, so that a party knows the members and the revoked certificates. The records can be
 // passed on without trust, because each names the one before it (R1), and the ledger certified the last. Whoever
 // passes them on can withhold only the newest.
-import type { Database, WriteOp } from '../../node/storage/database.ts'
+import type { Database } from '../../node/storage/database.ts'
 import { Reader, Writer } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash, validatorKeys } from '../../proto/genesis.ts'
@@ -10,6 +10,7 @@ import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecord, type Membership, type Revocation, recordKinds, type SignedRecord } from '../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
 import type { Members } from './members.ts'
+import { numberAt, put, putNumber } from './rows.ts'
 import { actorKey, actorPrefixes, actorRange } from './store-keys.ts'
 import { Turn } from './turn.ts'
 
@@ -97,8 +98,7 @@ export class MemberBook {
   /** Reads what is stored, and updates `members`. */
   static async open(members: Members, database: Database): Promise<MemberBook> {
     const book = new MemberBook(members, database)
-    const height = database.get(heightKey)
-    if (height) book.#writtenHeight = new Reader(height).u64()
+    book.#writtenHeight = numberAt(database, heightKey) ?? 0
     book.#height = book.#writtenHeight
     for await (const [, row] of database.iterate(actorRange(actorPrefixes.authorityRecord)))
       book.#apply(readRecord(decodeRow(row).bytes))
@@ -126,11 +126,10 @@ export class MemberBook {
         .map(({ bytes, answer }) => ({ signed: readRecord(bytes), answer }))
         .filter(({ signed: { record } }) => record.number > this.#heads[record.kind].number)
       if (fresh.length > 0 || height - this.#writtenHeight >= heightStep) {
-        const rows = fresh.map(({ signed: { record, bytes }, answer }): WriteOp => {
-          return { type: 'put', key: rowKey(record.kind, record.number), value: encodeRow({ bytes, answer }) }
-        })
-        const reached: WriteOp = { type: 'put', key: heightKey, value: new Writer(8).u64(height).finish() }
-        await this.#database.write([...rows, reached], { sync: fresh.length > 0 })
+        const rows = fresh.map(({ signed: { record, bytes }, answer }) =>
+          put(rowKey(record.kind, record.number), encodeRow({ bytes, answer })),
+        )
+        await this.#database.write([...rows, putNumber(heightKey, height)], { sync: fresh.length > 0 })
         this.#writtenHeight = height
       }
       this.#height = height

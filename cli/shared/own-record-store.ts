@@ -5,6 +5,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type LedgerRecord, type RecordKind, type SignedRecord } from '../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
+import { drop, listRows, put } from './rows.ts'
 import { emptySequence, type OwnSequence } from './sequence.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from './store-keys.ts'
 
@@ -55,7 +56,7 @@ export class OwnRecordStore<K extends SequenceKind> {
     record,
     bytes,
   }: SignedRecord<Extract<LedgerRecord, { kind: Exclude<SequenceKind, 'publication'> }>>): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes[record.kind], record.number), value: bytes }
+    return put(actorKey(actorPrefixes[record.kind], record.number), bytes)
   }
 
   answer(kind: K, number: number): KeptAnswer | undefined {
@@ -64,19 +65,17 @@ export class OwnRecordStore<K extends SequenceKind> {
   }
 
   putAnswer(kind: K, number: number, kept: KeptAnswer): WriteOp {
-    return { type: 'put', key: actorKey(answerPrefixes[kind], number), value: encodeKept(kept) }
+    return put(actorKey(answerPrefixes[kind], number), encodeKept(kept))
   }
 
   /** Deletes a record that the ledger refused. Its number is used again. */
   forget(kind: K, number: number): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes[kind], number) }
+    return drop(actorKey(actorPrefixes[kind], number))
   }
 
   /** Returns the numbers of all records of a kind, ascending. */
-  async numbers(kind: K): Promise<number[]> {
-    const numbers: number[] = []
-    for await (const [key] of this.#database.iterate(actorRange(actorPrefixes[kind]))) numbers.push(numberOfKey(key))
-    return numbers
+  numbers(kind: K): Promise<number[]> {
+    return listRows(this.#database, actorRange(actorPrefixes[kind]), numberOfKey)
   }
 
   /** Restores the sequences. Records are decided in order, so the newest answer shows how far a sequence has come. */

@@ -6,6 +6,7 @@ import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { signatureBytes } from '../../proto/keys.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import { groupFromJson, groupToJson } from '../shared/payment.ts'
+import { decodeJson, drop, encodeJson, listRows, put } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import { type Entry, entryFromJson, entryToJson, isOpenEntry, type Withdrawal } from './entries.ts'
 import { noTotals, type OwnToken, type TokenChange, type TokenState, type Totals } from './rules.ts'
@@ -25,16 +26,11 @@ export interface KeptGroup {
   readonly ranges: readonly (readonly [first: number, last: number])[]
 }
 
-/** Takes plain JSON only: amounts as text, bytes as hex. */
-const encode = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value))
-const decode = (row: Uint8Array): Record<string, unknown> =>
-  JSON.parse(Buffer.from(row).toString('utf8')) as Record<string, unknown>
-
 /** Stands for the ranges of an earlier version, which did not keep them. */
 export const anyIndex: KeptGroup['ranges'] = [[0, 0xffff_ffff]]
 
 function decodeGroup(row: Uint8Array): KeptGroup {
-  const { group, proof, ranges = anyIndex } = decode(row)
+  const { group, proof, ranges = anyIndex } = decodeJson(row)
   return { group: groupFromJson(group, 'group', 'store_corrupt'), proof, ranges: ranges as KeptGroup['ranges'] }
 }
 
@@ -73,33 +69,33 @@ export class WalletStore {
 
   putChange({ token, state }: TokenChange): WriteOp {
     const key = actorKey(actorPrefixes.walletToken, token.group.bank, token.group.publication, token.index)
-    return state ? { type: 'put', key, value: encodeToken(token.signature, state) } : { type: 'delete', key }
+    return state ? put(key, encodeToken(token.signature, state)) : drop(key)
   }
 
   putGroup({ group, proof, ranges }: KeptGroup): WriteOp {
     const key = actorKey(actorPrefixes.walletGroup, group.bank, group.publication)
-    return { type: 'put', key, value: encode({ group: groupToJson(group), proof, ranges }) }
+    return put(key, encodeJson({ group: groupToJson(group), proof, ranges }))
   }
 
   /** Throws `bad_input` for an entry that could not be read again: the wallet would never open. */
   checkEntry(entry: Entry): void {
-    entryFromJson(decode(encode(entryToJson(entry))), this.#network, 'bad_input')
+    entryFromJson(decodeJson(encodeJson(entryToJson(entry))), this.#network, 'bad_input')
   }
 
   putEntry(entry: Entry): WriteOp[] {
     const open = actorKey(actorPrefixes.openWalletEntry, entry.number)
     return [
-      { type: 'put', key: actorKey(actorPrefixes.walletEntry, entry.number), value: encode(entryToJson(entry)) },
-      isOpenEntry(entry) ? { type: 'put', key: open, value: new Uint8Array(0) } : { type: 'delete', key: open },
+      put(actorKey(actorPrefixes.walletEntry, entry.number), encodeJson(entryToJson(entry))),
+      isOpenEntry(entry) ? put(open) : drop(open),
     ]
   }
 
   /** Deletes an order that the bank refused, except for its name. */
   dropOrder({ number, order }: Withdrawal): WriteOp[] {
     return [
-      { type: 'put', key: actorKey(actorPrefixes.refusedOrder, order), value: new Uint8Array(0) },
-      { type: 'delete', key: actorKey(actorPrefixes.walletEntry, number) },
-      { type: 'delete', key: actorKey(actorPrefixes.openWalletEntry, number) },
+      put(actorKey(actorPrefixes.refusedOrder, order)),
+      drop(actorKey(actorPrefixes.walletEntry, number)),
+      drop(actorKey(actorPrefixes.openWalletEntry, number)),
     ]
   }
 
@@ -108,21 +104,21 @@ export class WalletStore {
   }
 
   putTotals(totals: Totals): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.walletTotals), value: encode(totals) }
+    return put(actorKey(actorPrefixes.walletTotals), encodeJson(totals))
   }
 
   putRestoration(restoration: Restoration): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.restoration), value: encode(restoration) }
+    return put(actorKey(actorPrefixes.restoration), encodeJson(restoration))
   }
 
   restoration(): Restoration | undefined {
     const row = this.#database.get(actorKey(actorPrefixes.restoration))
-    return row && (decode(row) as unknown as Restoration)
+    return row && decodeJson<Restoration>(row)
   }
 
   totals(): Totals {
     const row = this.#database.get(actorKey(actorPrefixes.walletTotals))
-    return row ? (decode(row) as unknown as Totals) : noTotals
+    return row ? decodeJson<Totals>(row) : noTotals
   }
 
   async tokens(): Promise<OwnToken[]> {
@@ -146,29 +142,23 @@ export class WalletStore {
   }
 
   /** Returns what is kept of every publication from which tokens have arrived. */
-  async groups(): Promise<KeptGroup[]> {
-    const groups: KeptGroup[] = []
-    for await (const [, row] of this.#database.iterate(actorRange(actorPrefixes.walletGroup)))
-      groups.push(decodeGroup(row))
-    return groups
+  groups(): Promise<KeptGroup[]> {
+    return listRows(this.#database, actorRange(actorPrefixes.walletGroup), (_, row) => decodeGroup(row))
   }
 
   entry(number: number): Entry | undefined {
     const row = this.#database.get(actorKey(actorPrefixes.walletEntry, number))
-    return row && entryFromJson(decode(row), this.#network, 'store_corrupt')
+    return row && entryFromJson(decodeJson(row), this.#network, 'store_corrupt')
   }
 
-  async openEntries(): Promise<Entry[]> {
-    const entries: Entry[] = []
-    for await (const [key] of this.#database.iterate(actorRange(actorPrefixes.openWalletEntry)))
-      entries.push(this.entry(numberOfKey(key))!)
-    return entries
+  openEntries(): Promise<Entry[]> {
+    return listRows(this.#database, actorRange(actorPrefixes.openWalletEntry), key => this.entry(numberOfKey(key))!)
   }
 
   /** Yields the newest entries, newest first. */
   async *newest(limit: number): AsyncIterable<Entry> {
     const range = actorRange(actorPrefixes.walletEntry)
     for await (const [, row] of this.#database.iterate({ ...range, reverse: true, limit }))
-      yield entryFromJson(decode(row), this.#network, 'store_corrupt')
+      yield entryFromJson(decodeJson(row), this.#network, 'store_corrupt')
   }
 }

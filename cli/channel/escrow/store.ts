@@ -14,6 +14,7 @@ import {
   writeChannelStatus,
 } from '../../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/codec.ts'
+import { drop, listRows, numberAt, put, putNumber } from '../../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../shared/store-keys.ts'
 import type { ChannelFile, Place } from './rules.ts'
 
@@ -22,8 +23,6 @@ export interface ChannelEvent extends Place {
   readonly channel: Digest
   readonly state: ChannelState
 }
-
-const nothing = new Uint8Array(0)
 
 function encodeFile({ terms, signatures, status, place, refusal, due }: ChannelFile): Uint8Array {
   const encoded = encodeTerms(terms)
@@ -65,15 +64,9 @@ function newsOf({ channel, terms, status, place }: ChannelFile, before: ChannelF
   const isMoved = before?.place?.height !== place?.height || before?.place?.index !== place?.index
   if (!isMoved) return []
   return [terms.client, terms.vendor].flatMap((party): WriteOp[] => [
-    ...(before?.place ? [{ type: 'delete', key: newsKey(party, before.place, channel) } as const] : []),
+    ...(before?.place ? [drop(newsKey(party, before.place, channel))] : []),
     ...(place && status
-      ? [
-          {
-            type: 'put',
-            key: newsKey(party, place, channel),
-            value: Uint8Array.of(channelStates.indexOf(status.state)),
-          } as const,
-        ]
+      ? [put(newsKey(party, place, channel), Uint8Array.of(channelStates.indexOf(status.state)))]
       : []),
   ])
 }
@@ -102,13 +95,12 @@ export class ChannelStore {
   putFile(file: ChannelFile, before: ChannelFile | undefined): WriteOp[] {
     const { channel, due } = file
     const operations: WriteOp[] = [
-      { type: 'put', key: actorKey(actorPrefixes.heldChannel, channel), value: encodeFile(file) },
+      put(actorKey(actorPrefixes.heldChannel, channel), encodeFile(file)),
       ...newsOf(file, before),
     ]
     if (before?.due !== undefined && before.due !== due)
-      operations.push({ type: 'delete', key: actorKey(actorPrefixes.channelDue, before.due, channel) })
-    if (due !== undefined)
-      operations.push({ type: 'put', key: actorKey(actorPrefixes.channelDue, due, channel), value: nothing })
+      operations.push(drop(actorKey(actorPrefixes.channelDue, before.due, channel)))
+    if (due !== undefined) operations.push(put(actorKey(actorPrefixes.channelDue, due, channel)))
     return operations
   }
 
@@ -138,19 +130,12 @@ export class ChannelStore {
   }
 
   putProof(channel: Digest, state: ChannelState, answer: RecordAnswer): WriteOp {
-    return {
-      type: 'put',
-      key: proofKey(channel, state),
-      value: new Writer(512).bytes(encodeRecordAnswer(answer)).finish(),
-    }
+    return put(proofKey(channel, state), new Writer(512).bytes(encodeRecordAnswer(answer)).finish())
   }
 
   /** Returns channels for whose escrow the books lack the client's money. */
-  async unbacked(): Promise<Digest[]> {
-    const channels: Digest[] = []
-    for await (const [key] of this.#database.iterate(actorRange(actorPrefixes.channelUnbacked)))
-      channels.push(toHex(key.subarray(1)))
-    return channels
+  unbacked(): Promise<Digest[]> {
+    return listRows(this.#database, actorRange(actorPrefixes.channelUnbacked), key => toHex(key.subarray(1)))
   }
 
   isUnbacked(channel: Digest): boolean {
@@ -158,11 +143,11 @@ export class ChannelStore {
   }
 
   putUnbacked(channel: Digest): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.channelUnbacked, channel), value: nothing }
+    return put(actorKey(actorPrefixes.channelUnbacked, channel))
   }
 
   dropUnbacked(channel: Digest): WriteOp {
-    return { type: 'delete', key: actorKey(actorPrefixes.channelUnbacked, channel) }
+    return drop(actorKey(actorPrefixes.channelUnbacked, channel))
   }
 
   /** Returns whether the store was an old copy once. */
@@ -171,15 +156,14 @@ export class ChannelStore {
   }
 
   putRecovered(): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.channelsRecovered), value: nothing }
+    return put(actorKey(actorPrefixes.channelsRecovered))
   }
 
   height(): number {
-    const row = this.#database.get(actorKey(actorPrefixes.channelsHeight))
-    return row ? new Reader(row).u64() : 0
+    return numberAt(this.#database, actorKey(actorPrefixes.channelsHeight)) ?? 0
   }
 
   putHeight(height: number): WriteOp {
-    return { type: 'put', key: actorKey(actorPrefixes.channelsHeight), value: new Writer(8).u64(height).finish() }
+    return putNumber(actorKey(actorPrefixes.channelsHeight), height)
   }
 }
