@@ -13,7 +13,6 @@ import { ownService } from '../shared/http.ts'
 import { certificateBytes } from '../shared/identity.ts'
 import { type Output, toJson } from '../shared/output.ts'
 import { checkDigest, userPaymentFromJson } from '../shared/payment.ts'
-import type { Audit } from './audit.ts'
 import type { Auditor } from './auditor.ts'
 import type { SignedAuthorization } from './authorizations.ts'
 import type { AuditorHome } from './context.ts'
@@ -34,30 +33,7 @@ export interface Told {
 }
 
 /** What the service and the commands offer, as JSON. */
-export interface AuditorOperations {
-  /** Submits a payment with its presentation and the certificates of user and vendor. */
-  submit(payment: unknown): Promise<Told>
-  /** Returns the answer to a payment, waiting up to half a minute for a verdict. */
-  settled(digest: string): Promise<Told>
-  /** Returns the newest payments in brief, after the answer with this `next`. */
-  purchases(since: number): Promise<Json>
-  purchase(digest: string): Promise<Json>
-  flush(user: string | undefined): Promise<Json>
-  blocks(user: string | undefined): Promise<readonly Json[]>
-  queue(user: string | undefined): Promise<readonly Json[]>
-  trust(): Promise<readonly Json[]>
-  trustOf(user: string): Promise<Json>
-  trustFile(user: string): Promise<Json>
-  /** Of all users and all banks. */
-  risk(): Promise<{ readonly users: readonly Json[]; readonly banks: readonly Json[] }>
-  riskOf(user: string): Promise<Json>
-  books(): Promise<Json>
-  audit(): Promise<Audit>
-  /** Returns a payment as stored, for a dispute. */
-  payload(digest: string): Promise<Json>
-  proof(serial: string, payload: string | undefined): Promise<unknown>
-  status(): Promise<Json>
-}
+export type AuditorOperations = Awaited<ReturnType<typeof auditorOperations>>
 
 /** Returns an authorization as JSON, with the transfer that it caused. */
 export function toldJson(auditor: Auditor, authorization: SignedAuthorization): Told {
@@ -85,7 +61,7 @@ export function presentedOf(auditor: Auditor, body: unknown): Presented {
 }
 
 /** Creates the operations on an auditor that runs in this process. */
-export async function auditorOperations(auditor: Auditor): Promise<AuditorOperations> {
+export async function auditorOperations(auditor: Auditor) {
   const [reports, { newestPurchases, purchaseOf }, { tokenProof }, { auditBooks }] = await Promise.all([
     import('./reports.ts'),
     import('./purchases.ts'),
@@ -98,38 +74,45 @@ export async function auditorOperations(auditor: Auditor): Promise<AuditorOperat
     const name = user === undefined ? undefined : people.keyOf(user)
     return [...queues.states()].filter(([other]) => name === undefined || other === name)
   }
-  const plain = <T>(value: unknown): T => JSON.parse(toJson(value)) as T
+  const plain = <T = Json>(value: unknown): T => JSON.parse(toJson(value)) as T
   return {
-    async submit(payment) {
+    /** Submits a payment with its presentation and the certificates of user and vendor. */
+    async submit(payment: unknown) {
       const { vendorCertificate, ...body } = (payment ?? {}) as Json
       const vendor: Certificate = checks.check(certificateBytes(String(vendorCertificate)), ['vendor'], Date.now())
       return toldJson(auditor, await intake.present(presentedOf(auditor, body), vendor))
     },
-    async settled(digest) {
+    /** Returns the answer to a payment, waiting up to half a minute for a verdict. */
+    async settled(digest: string) {
       const authorization = await auditor.authorization(digest)
       if (!authorization) throw new MupibError('not_found', `no payment ${digest} was presented here`)
       return toldJson(auditor, authorization)
     },
-    purchases: async since => plain(newestPurchases(auditor, since)),
-    purchase: async digest => plain(purchaseOf(auditor, checkDigest(digest))),
-    flush: async user => {
+    /** Returns the newest payments in brief, after the answer with this `next`. */
+    purchases: async (since: number) => plain(newestPurchases(auditor, since)),
+    purchase: async (digest: string) => plain(purchaseOf(auditor, checkDigest(digest))),
+    flush: async (user?: string) => {
       const flushed = await auditor.flush(user === undefined ? undefined : people.keyOf(user))
       return { flushed, outbox: auditor.outbox.status() }
     },
-    blocks: async user => selected(user).flatMap(([name, state]) => reports.blocksJson(auditor, name, state)),
-    queue: async user => selected(user).map(([name, state]) => reports.queueJson(auditor, name, state)),
+    blocks: async (user?: string) =>
+      selected(user).flatMap(([name, state]) => reports.blocksJson(auditor, name, state)),
+    queue: async (user?: string) => selected(user).map(([name, state]) => reports.queueJson(auditor, name, state)),
     trust: async () => {
       const users = new Set([...(await book.users()), ...queues.states().keys()])
       return [...users].map(user => reports.trustJson(auditor, user))
     },
-    trustOf: user => reports.trustHistoryJson(auditor, people.keyOf(user)),
-    trustFile: user => reports.trustFileJson(auditor, people.keyOf(user)),
-    risk: async () => plain({ users: await reports.riskJson(auditor), banks: reports.bankRiskJson(auditor) }),
-    riskOf: async user => plain(await reports.userRiskJson(auditor, people.keyOf(user))),
+    trustOf: (user: string) => reports.trustHistoryJson(auditor, people.keyOf(user)),
+    trustFile: (user: string) => reports.trustFileJson(auditor, people.keyOf(user)),
+    /** Returns the risk of all users and all banks. */
+    risk: async (): Promise<Record<'users' | 'banks', readonly Json[]>> =>
+      plain({ users: await reports.riskJson(auditor), banks: reports.bankRiskJson(auditor) }),
+    riskOf: async (user: string) => plain(await reports.userRiskJson(auditor, people.keyOf(user))),
     books: async () => plain(await reports.booksJson(auditor)),
     audit: () => auditBooks(auditor),
-    payload: async digest => presentedMaterial(intake.kept(checkDigest(digest))),
-    proof: (serial, payload) => tokenProof(auditor, serial, payload),
+    /** Returns a payment as stored, for a dispute. */
+    payload: async (digest: string) => presentedMaterial(intake.kept(checkDigest(digest))),
+    proof: (serial: string, payload?: string) => tokenProof(auditor, serial, payload),
     status: async () => plain({ ...auditor.status(), bank: context.home.own.bank }),
   }
 }

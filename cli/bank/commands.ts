@@ -77,9 +77,7 @@ function addPublish(bank: Command): void {
       const { withBank } = await operationsModule()
       await withBank(output, async operations => {
         output.result(await operations.publish(), ({ published }) =>
-          Array.isArray(published) && published.length > 0
-            ? `final: publication ${published.join(', ')}`
-            : 'nothing was left to publish',
+          published.length > 0 ? `final: publication ${published.join(', ')}` : 'nothing was left to publish',
         )
       })
     })

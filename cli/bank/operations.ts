@@ -10,7 +10,6 @@ import { partyRoles } from './account-store.ts'
 import type { Bank } from './bank.ts'
 import { type BankHome, openBankHome } from './home.ts'
 import {
-  type AccountJson,
   accountToJson,
   booksToJson,
   handedOutToJson,
@@ -18,36 +17,19 @@ import {
   proofJson,
   publicationToJson,
   returnedToJson,
-  type StatementOfJson,
   statementToJson,
 } from './json.ts'
 import { issuePolicyOf } from './policy.ts'
 
 /** A request for tokens; keys and order in hex. */
-export interface IssueJson {
+interface IssueJson {
   readonly holder: string
   readonly count: number
   readonly order?: string
 }
 
-export interface BankOperations {
-  /** A certificate in base64. */
-  open(certificate: string): Promise<{ account: AccountJson }>
-  accounts(): Promise<{ accounts: readonly AccountJson[] }>
-  deposit(account: string, amount: string, reference: string): Promise<{ account: AccountJson }>
-  issue(request: IssueJson): Promise<Json>
-  issueFinal(request: IssueJson): Promise<Json>
-  publish(): Promise<Json>
-  publications(): Promise<readonly Json[]>
-  tokens(publication: number, holder: string | undefined): Promise<Json>
-  takeBack(given: unknown): Promise<Json>
-  /** Redeems certified answers to token blocks, in hex. */
-  redeem(answers: readonly string[]): Promise<Json>
-  statement(account: string): Promise<StatementOfJson>
-  books(): Promise<Json>
-  proof(publication: number): Promise<unknown>
-  status(): Promise<Json>
-}
+/** What the service and the commands offer, as JSON. */
+export type BankOperations = ReturnType<typeof bankOperations>
 
 /** Bytes as people write them. Throws `malformed`. */
 const orderOf = ({ holder, count, order }: IssueJson) => ({
@@ -57,30 +39,32 @@ const orderOf = ({ holder, count, order }: IssueJson) => ({
 })
 
 /** Creates the operations on a bank that runs in this process. */
-export function bankOperations(bank: Bank, checks: CertificateChecks): BankOperations {
+export function bankOperations(bank: Bank, checks: CertificateChecks) {
   return {
-    async open(certificate) {
+    /** Opens an account for a certificate in base64. */
+    async open(certificate: string) {
       const checked = checks.check(certificateBytes(certificate), partyRoles, Date.now())
       return { account: accountToJson(await bank.openAccount(checked)) }
     },
     accounts: async () => ({ accounts: (await bank.accounts()).map(accountToJson) }),
-    deposit: async (account, amount, reference) => ({
+    deposit: async (account: string, amount: string, reference: string) => ({
       account: accountToJson(await bank.deposit(account, parseAmount(amount), reference)),
     }),
-    issue: async request => ({ ...(await bank.issue(orderOf(request))), published: false }),
-    async issueFinal(request) {
+    issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(request))), published: false }),
+    async issueFinal(request: IssueJson): Promise<Json> {
       const handed = await bank.issueFinal(orderOf(request))
       return { order: handed.order, ...handedOutToJson(handed) }
     },
     publish: async () => ({ published: await bank.publish() }),
     publications: async () => (await bank.publications()).map(publicationToJson),
-    tokens: async (publication, holder) =>
+    tokens: async (publication: number, holder: string | undefined) =>
       handedOutToJson(bank.handOut(publication, holder === undefined ? {} : { holder: bytesOfHex(holder) })),
-    takeBack: async given => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
-    redeem: async answers => plain(await bank.redeem(answers.map(fromHex), 'operator')),
-    statement: async account => statementToJson(bank.account(account), await bank.statement(account)),
+    takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
+    /** Redeems certified answers to token blocks, in hex. */
+    redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
+    statement: async (account: string) => statementToJson(bank.account(account), await bank.statement(account)),
     books: async () => plain(booksToJson(await bank.books())),
-    proof: async publication => proofJson(bank.proof(publication)),
+    proof: async (publication: number) => proofJson(bank.proof(publication)),
     status: async () => plain(bank.status()),
   }
 }
