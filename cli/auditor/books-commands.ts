@@ -2,9 +2,8 @@
 import { MupibError } from '../../proto/errors.ts'
 import { pairs, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
+import { withAuditor } from './lazy.ts'
 import type { Reconciled } from './reconcile.ts'
-
-const operationsModule = () => import('./operations.ts')
 
 type Json = Record<string, unknown>
 
@@ -68,7 +67,6 @@ export function addBooks(auditor: Command): void {
     )
     .examples('mupib auditor books', 'mupib auditor books --reconcile')
     .does(async (output, options: { reconcile?: boolean }) => {
-      const { withAuditor } = await operationsModule()
       if (!options.reconcile) {
         await withAuditor(output, async operations => output.result(await operations.books(), booksText))
         return

@@ -2,10 +2,8 @@
 import { type Output, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import { addBooks } from './books-commands.ts'
+import { withAuditor } from './lazy.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
-
-// loaded only when a command runs, so that `mupib --help` is quick
-const operationsModule = () => import('./operations.ts')
 
 type Json = Record<string, unknown>
 
@@ -40,7 +38,7 @@ function addSubmit(auditor: Command): void {
     )
     .examples('mupib auditor submit block.json')
     .does(async (output, file: string) => {
-      const { readBlockFile, submitAll, withAuditor } = await operationsModule()
+      const { readBlockFile, submitAll } = await import('./operations.ts')
       const payments = readBlockFile(file)
       await withAuditor(output, async operations => {
         output.result(await submitAll(operations, payments), told =>
@@ -58,7 +56,6 @@ function addSubmit(auditor: Command): void {
     .description('send what is queued, of one user or of all, and wait for the verdicts')
     .examples('mupib auditor flush')
     .does(async (output, user: string | undefined) => {
-      const { withAuditor } = await operationsModule()
       await withAuditor(output, async operations => {
         output.result(
           await operations.flush(user),
@@ -110,7 +107,6 @@ function addLists(auditor: Command): void {
       .description(description)
       .examples(`mupib auditor ${name}`, `mupib auditor ${name} alice --json`)
       .does(async (output, user: string | undefined) => {
-        const { withAuditor } = await operationsModule()
         await withAuditor(output, async operations => {
           output.result(await operations[name](user), rows => text(rows, output))
         })
@@ -123,7 +119,6 @@ function addLists(auditor: Command): void {
     .description('what the auditor has taken, queued and had decided')
     .examples('mupib auditor status')
     .does(async output => {
-      const { withAuditor } = await operationsModule()
       await withAuditor(output, async operations => {
         output.result(await operations.status(), statusText)
       })
@@ -158,7 +153,6 @@ function addProof(auditor: Command): void {
     .option('--payment <digest>', 'the verdict in this payment, where the token stands in several')
     .examples('mupib auditor proof bank-12-7 > proof.json && mupib verify proof.json --genesis .mupib/genesis.json')
     .does(async (output, serial: string, options: { payment?: string }) => {
-      const { withAuditor } = await operationsModule()
       await withAuditor(output, async operations => {
         const proof = await operations.proof(serial, options.payment)
         output.result(proof, shown => JSON.stringify(shown, undefined, 2))
@@ -172,7 +166,6 @@ function addPayload(auditor: Command): void {
     .description('a payment as it was presented and is kept, to answer a dispute with')
     .examples('mupib auditor payload 5d1e…(64 hex characters) --json > payment.json')
     .does(async (output, digest: string) => {
-      const { withAuditor } = await operationsModule()
       await withAuditor(output, async operations => {
         output.result(await operations.payload(digest), shown => JSON.stringify(shown, undefined, 2))
       })

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { StatementOfJson } from '../bank/json.ts'
+import { withBank } from '../bank/lazy.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
@@ -127,10 +128,7 @@ const vendorNames = (dir: string): string[] => {
 /** Reads the complete books of the bank in this directory. */
 async function ownBank(output: Output): Promise<{ readonly name: string; readonly books: BankBooks } | undefined> {
   if (!statOf(join(output.dir, 'bank', 'config.json'))) return undefined
-  const [{ withBank }, { openBankHome }] = await Promise.all([
-    import('../bank/operations.ts'),
-    import('../bank/home.ts'),
-  ])
+  const { openBankHome } = await import('../bank/home.ts')
   const { name } = openBankHome(output.dir)
   return withBank(output, async operations => ({ name, books: (await operations.books()) as unknown as BankBooks }))
 }

@@ -2,8 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { type Column, pairs, short, table, toJson } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
-
-const operationsModule = () => import('./operations.ts')
+import { withAuditor } from './lazy.ts'
 
 type Json = Record<string, unknown>
 
@@ -77,7 +76,6 @@ export function addTrust(auditor: Command): void {
       'mupib auditor trust alice --out trust.json && mupib verify trust.json --genesis .mupib/genesis.json',
     )
     .does(async (output, user: string | undefined, options: { explain?: boolean; out?: string }) => {
-      const { withAuditor } = await operationsModule()
       await withAuditor(output, async operations => {
         if (user === undefined) return output.result(await operations.trust(), trustTable)
         const trust = await operations.trustOf(user)
@@ -154,7 +152,6 @@ export function addRisk(auditor: Command): void {
     .description('what users and banks may cost now, and what users have cost so far (above 0 is a loss)')
     .examples('mupib auditor risk', 'mupib auditor risk alice')
     .does(async (output, user: string | undefined) => {
-      const { withAuditor } = await operationsModule()
       await withAuditor(output, async operations => {
         if (user === undefined)
           output.result(

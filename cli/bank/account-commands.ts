@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto'
 import { type Column, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import type { AccountJson, StatementOfJson, StatementRowJson } from './json.ts'
+import { withBank } from './lazy.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
-const operationsModule = () => import('./operations.ts')
 const argumentsModule = () => import('./arguments.ts')
 
 const accountColumns: readonly Column<AccountJson>[] = [
@@ -38,7 +38,7 @@ function addOpen(bank: Command): void {
     .description('open an account for a user, a vendor or an auditor of this network, or for a certificate file')
     .examples('mupib bank open alice', 'mupib bank open vendors/kiosk', 'mupib bank open certificate-of-alice.pem')
     .does(async (output, user: string) => {
-      const [{ certificateOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const { certificateOf } = await argumentsModule()
       const certificate = Buffer.from(certificateOf(output.dir, user).der).toString('base64')
       await withBank(output, async operations => {
         const { account } = await operations.open(certificate)
@@ -50,7 +50,6 @@ function addOpen(bank: Command): void {
     .description('all accounts with their balances')
     .examples('mupib bank accounts')
     .does(async output => {
-      const { withBank } = await operationsModule()
       await withBank(output, async operations => {
         output.result((await operations.accounts()).accounts, rows => table(rows, accountColumns, 'no accounts'))
       })
@@ -64,7 +63,7 @@ function addDeposit(bank: Command): void {
     .option('--reference <text>', 'what names the deposit (default: a new name)')
     .examples('mupib bank deposit alice 5000', 'mupib bank deposit alice 5000 --reference "transfer of 12 March"')
     .does(async (output, user: string, amount: string, options: { reference?: string }) => {
-      const [{ accountOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const { accountOf } = await argumentsModule()
       const account = accountOf(output.dir, user)
       const reference = options.reference ?? randomUUID()
       await withBank(output, async operations => {
@@ -84,9 +83,8 @@ function addStatement(bank: Command): void {
     .option('--csv', 'as CSV')
     .examples('mupib bank statement alice', 'mupib bank statement alice --csv > alice.csv')
     .does(async (output, user: string | undefined, options: { csv?: boolean }) => {
-      const [{ accountOf }, { withBank }, { statementToCsv, statementsToCsv }] = await Promise.all([
+      const [{ accountOf }, { statementToCsv, statementsToCsv }] = await Promise.all([
         argumentsModule(),
-        operationsModule(),
         import('./json.ts'),
       ])
       const account = user === undefined ? undefined : accountOf(output.dir, user)
@@ -145,7 +143,6 @@ function addBooks(bank: Command): void {
     .description("the bank's whole position, checked against its journal; exit 1 where it does not hold")
     .examples('mupib bank books')
     .does(async output => {
-      const { withBank } = await operationsModule()
       await withBank(output, async operations => {
         const books = (await operations.books()) as unknown as BooksShown
         output.result(books, booksText)

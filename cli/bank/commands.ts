@@ -3,9 +3,9 @@ import { limits } from '../../proto/limits.ts'
 import { type Output, pairs, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import { addAccountCommands } from './account-commands.ts'
+import { withBank } from './lazy.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
-const operationsModule = () => import('./operations.ts')
 const argumentsModule = () => import('./arguments.ts')
 
 interface PublicationRow {
@@ -50,7 +50,7 @@ function addIssue(bank: Command): void {
       'mupib bank issue 5d1e…(64 hex characters) --count 100 --publish > tokens.json',
     )
     .does(async (output, user: string, options: { count: number; order?: string; publish?: boolean }) => {
-      const [{ accountOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const { accountOf } = await argumentsModule()
       const { count, order } = options
       const request = { holder: accountOf(output.dir, user), count, ...(order === undefined ? {} : { order }) }
       await withBank(output, async operations => {
@@ -74,7 +74,6 @@ function addPublish(bank: Command): void {
     .description('publish what was issued, and wait until it is final')
     .examples('mupib bank publish')
     .does(async output => {
-      const { withBank } = await operationsModule()
       await withBank(output, async operations => {
         output.result(await operations.publish(), ({ published }) =>
           published.length > 0 ? `final: publication ${published.join(', ')}` : 'nothing was left to publish',
@@ -87,7 +86,7 @@ function addPublish(bank: Command): void {
     .option('--holder <user>', 'only those of this user or public key')
     .examples('mupib bank tokens 12 --json > tokens.json')
     .does(async (output, publication: string, options: { holder?: string }) => {
-      const [{ accountOf, numberOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const { accountOf, numberOf } = await argumentsModule()
       const holder = options.holder === undefined ? undefined : accountOf(output.dir, options.holder)
       await withBank(output, async operations => {
         const handed = await operations.tokens(numberOf(publication, 'publication'), holder)
@@ -102,7 +101,7 @@ function addReturn(bank: Command): void {
     .description('take unspent tokens back: a file of tokens, signed by their holder')
     .examples('mupib bank return tokens-of-alice.json')
     .does(async (output, file: string) => {
-      const [{ readReturn }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const { readReturn } = await argumentsModule()
       const given = readReturn(file)
       await withBank(output, async operations => {
         const back = await operations.takeBack(given)
@@ -125,7 +124,7 @@ function addRedeem(bank: Command): void {
     .description("pay an auditor for consumed tokens, against the ledger's answers to its blocks; - reads stdin")
     .examples('mupib bank redeem answers.json', 'echo \'{"answers":["0a…"]}\' | mupib bank redeem -')
     .does(async (output, file: string) => {
-      const [{ readAnswers }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const { readAnswers } = await argumentsModule()
       const answers = readAnswers(file)
       await withBank(output, async operations => {
         output.result(await operations.redeem(answers), ({ results, balance }) => {
@@ -149,7 +148,7 @@ function addReading(bank: Command): void {
     .description('proof that a publication is final, by its number or by the serial of one of its tokens')
     .examples('mupib bank proof 12 > proof.json && mupib verify proof.json --genesis .mupib/genesis.json')
     .does(async (output, publication: string) => {
-      const [{ publicationOf }, { withBank }] = await Promise.all([argumentsModule(), operationsModule()])
+      const { publicationOf } = await argumentsModule()
       const number = publicationOf(publication)
       await withBank(output, async operations => {
         output.result(await operations.proof(number), proof => JSON.stringify(proof, undefined, 2))
@@ -160,7 +159,6 @@ function addReading(bank: Command): void {
     .description('what the bank has issued and published')
     .examples('mupib bank status')
     .does(async output => {
-      const { withBank } = await operationsModule()
       await withBank(output, async operations => {
         const [status, publications] = await Promise.all([operations.status(), operations.publications()])
         output.result({ ...status, list: publications }, () => statusText(status, publications as never))

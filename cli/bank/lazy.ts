@@ -1,0 +1,6 @@
+// Gives commands the bank's operations. They are loaded only when a command runs, so that `mupib --help` is quick.
+import type * as operations from './operations.ts'
+
+/** Does something with the bank in a directory. Throws what the operation throws. */
+export const withBank: typeof operations.withBank = async (output, work) =>
+  (await import('./operations.ts')).withBank(output, work)
