@@ -1,11 +1,9 @@
 // The command `auditor books`.
 import { MupibError } from '../../proto/errors.ts'
-import { pairs, table } from '../shared/output.ts'
+import { type Json, pairs, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import { withAuditor } from './lazy.ts'
 import type { Reconciled } from './reconcile.ts'
-
-type Json = Record<string, unknown>
 
 function booksText(books: Json): string {
   const decided = books.decided as Json

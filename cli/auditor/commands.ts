@@ -1,11 +1,9 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
-import { type Output, pairs, short, table } from '../shared/output.ts'
+import { type Json, type Output, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import { addBooks } from './books-commands.ts'
 import { withAuditor } from './lazy.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
-
-type Json = Record<string, unknown>
 
 /** Adds `auditor` with its subcommands. */
 export function addAuditorCommands(program: Command): void {

@@ -11,7 +11,7 @@ import { FieldReader } from '../shared/config.ts'
 import { readJson } from '../shared/files.ts'
 import { ownService } from '../shared/http.ts'
 import { certificateBytes } from '../shared/identity.ts'
-import { type Output, toJson } from '../shared/output.ts'
+import { type Json, type Output, plain } from '../shared/output.ts'
 import { checkDigest, userPaymentFromJson } from '../shared/payment.ts'
 import type { Auditor } from './auditor.ts'
 import type { SignedAuthorization } from './authorizations.ts'
@@ -19,8 +19,6 @@ import type { AuditorHome } from './context.ts'
 import { presentedMaterial } from './findings.ts'
 import { openAuditorHome } from './home.ts'
 import type { Presented } from './payment-store.ts'
-
-type Json = Record<string, unknown>
 
 /** The answer to a payment. Only the authorization counts; the rest is for people. */
 export interface Told {
@@ -74,7 +72,6 @@ export async function auditorOperations(auditor: Auditor) {
     const name = user === undefined ? undefined : people.keyOf(user)
     return [...queues.states()].filter(([other]) => name === undefined || other === name)
   }
-  const plain = <T = Json>(value: unknown): T => JSON.parse(toJson(value)) as T
   return {
     /** Submits a payment with its presentation and the certificates of user and vendor. */
     async submit(payment: unknown) {

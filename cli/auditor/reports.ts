@@ -6,6 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { proofToJson } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
+import type { Json } from '../shared/output.ts'
 import { serialText } from '../shared/serial.ts'
 import { type Auditor, transactionsOf } from './auditor.ts'
 import { limitAt, totalOf } from './exposure.ts'
@@ -15,8 +16,6 @@ import { tokensOf, worthOfAll } from './rules.ts'
 import { explain, trustOf } from './trust.ts'
 import { sameTerms } from './trust-book.ts'
 import type { QueueState } from './user-queue.ts'
-
-export type Json = Record<string, unknown>
 
 /** Returns a user's key, with the name from the certificate. */
 function personJson({ book: { people } }: Auditor, user: string): Json {

@@ -1,10 +1,8 @@
 // The commands `auditor trust` and `auditor risk`: how far users are trusted, and what that costs.
 import { writeFileSync } from 'node:fs'
-import { type Column, pairs, short, table, toJson } from '../shared/output.ts'
+import { type Column, type Json, pairs, short, table, toJson } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import { withAuditor } from './lazy.ts'
-
-type Json = Record<string, unknown>
 
 /** The name, if it is known from a certificate. */
 export const userColumn: Column<Json> = {

@@ -3,13 +3,12 @@
 import { toHex } from '../../proto/bytes.ts'
 import { proofToJson, type VerdictProof } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
+import type { Json } from '../shared/output.ts'
 import { groupToJson } from '../shared/payment.ts'
 import type { AccountWithBalance, Bank, HandedOut, PublicationSummary } from './bank.ts'
 import type { Reputation } from './reputation-store.ts'
 import type { Returned } from './returns.ts'
 import type { BooksReport, StatementRow } from './statements.ts'
-
-export type Json = Record<string, unknown>
 
 export interface AccountJson {
   readonly key: string

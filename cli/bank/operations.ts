@@ -4,7 +4,7 @@ import { parseAmount } from '../../proto/money.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
 import { ownService } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
-import { type Output, toJson } from '../shared/output.ts'
+import { type Json, type Output, plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
 import { partyRoles } from './account-store.ts'
 import type { Bank } from './bank.ts'
@@ -13,7 +13,6 @@ import {
   accountToJson,
   booksToJson,
   handedOutToJson,
-  type Json,
   proofJson,
   publicationToJson,
   returnedToJson,
@@ -68,9 +67,6 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     status: async () => plain(bank.status()),
   }
 }
-
-/** Converts a value to what a receiver of its JSON gets: amounts become text. */
-const plain = (value: unknown): Json => JSON.parse(toJson(value)) as Json
 
 function remoteBank(home: BankHome, base: string): BankOperations {
   const call = ownService(identityOf(home), base)

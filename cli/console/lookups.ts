@@ -7,10 +7,9 @@ import { listEvidence, showEvidence } from '../evidence/evidence.ts'
 import type { Asked } from '../node/status.ts'
 import { identityOf, type PartyHome } from '../shared/actor-home.ts'
 import { ownService } from '../shared/http.ts'
+import type { Json } from '../shared/output.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { showToken } from '../token/show.ts'
-
-type Json = Record<string, unknown>
 
 /** Asks one auditor after the other until one knows. Throws the last one's error, `not_found` if there is none. */
 async function askAuditors<T>(auditors: readonly PartyHome[], path: string): Promise<T> {

@@ -6,6 +6,7 @@ import type { NodeEvent } from '../../node/monitoring/http.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { exchange } from '../shared/exchange.ts'
 import { nodeEvents } from '../shared/node-events.ts'
+import type { Json } from '../shared/output.ts'
 import { percentile } from '../shared/statistics.ts'
 import { type Happening, type NewBlock, type Second, type ShownValidator, spanMs, type Tokens } from './api.ts'
 
@@ -41,8 +42,6 @@ const text = (value: unknown): string => String(value ?? '').slice(0, textMax)
 const number = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
 const names = (value: unknown, nameOf: (item: unknown) => unknown = item => item): string[] =>
   Array.isArray(value) ? value.slice(0, 1_000).map(item => text(nameOf(item))) : []
-
-type Json = Record<string, unknown>
 
 const tokensOf = (verdicts: unknown): Tokens => {
   const counts = (verdicts ?? {}) as Json

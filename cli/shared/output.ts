@@ -21,6 +21,9 @@ export interface Output extends CommonOptions {
   progress(text: string): void
 }
 
+/** A JSON object whose fields have no type of their own. */
+export type Json = Record<string, unknown>
+
 /** Formats JSON for scripts: amounts as decimal strings, bytes as hex, undefined values omitted. */
 export function toJson(value: unknown, indent?: number): string {
   return JSON.stringify(
@@ -32,6 +35,9 @@ export function toJson(value: unknown, indent?: number): string {
     indent,
   )
 }
+
+/** Converts a value to what a receiver of its JSON gets: amounts and bytes become text. */
+export const plain = <T = Json>(value: unknown): T => JSON.parse(toJson(value)) as T
 
 // Otherwise, text from other parties could rewrite the reader's screen or reorder what is beside it.
 const escaped = (text: string, unsafe: RegExp): string =>

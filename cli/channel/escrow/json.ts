@@ -8,10 +8,9 @@ import { createProof, proofToJson } from '../../../proto/proof.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../../proto/verdict.ts'
 import { encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/codec.ts'
+import type { Json } from '../../shared/output.ts'
 import type { ChannelShown } from './book.ts'
 import type { ChannelNewsPage } from './news.ts'
-
-type Json = Record<string, unknown>
 
 /** Formats a channel's status, with amounts as text. */
 const statusToJson = ({ paid, returned, windowEnd, contestedAt, ...rest }: ChannelStatus): Json => ({
