@@ -1,5 +1,7 @@
 // An auditor's authorizations: signed, stored in the same write as the step that caused them, sent only once on disk,
 // and the same for whoever asks.
+
+import { withResolvers } from '../../node/with-resolvers.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type AnswerName, type Authorization, type SignedStatement, signStatement } from '../../proto/statements.ts'
 import type { Change, Context } from './context.ts'
@@ -49,10 +51,7 @@ export class Authorizations {
   /** Takes up an authorization that a lost store had signed; otherwise as `rule`. */
   keep(authorization: SignedAuthorization): Change {
     const { payload, answer } = authorization.statement
-    let isStored!: () => void
-    const stored = new Promise<void>(resolve => {
-      isStored = resolve
-    })
+    const { promise: stored, resolve: isStored } = withResolvers()
     this.#recent.set(payload, { authorization, stored })
     const done = (): void => {
       if (this.#recent.get(payload)?.authorization === authorization) this.#recent.delete(payload)

@@ -2,6 +2,7 @@
 // whatever must follow a write happens once it is on disk.
 
 import type { Database, WriteOp } from '../../node/storage/database.ts'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import type { TrustTerms } from '../../proto/records.ts'
 import type { ActorHome } from '../shared/actor-home.ts'
 import { LedgerShares } from '../shared/ledger-shares.ts'
@@ -45,9 +46,9 @@ export class Context {
   readonly newest: Newest = new Newest()
   /** What customers may have added to the ledger. */
   readonly shares: LedgerShares
+  readonly #failure = withResolvers<never>()
   /** Rejects if the auditor cannot continue. */
-  readonly failed: Promise<never>
-  #fail!: (error: unknown) => void
+  readonly failed = this.#failure.promise
   #isClosing = false
   #lastWrite: Promise<void> = Promise.resolve()
 
@@ -58,9 +59,6 @@ export class Context {
     this.trust = new TrustStore(database)
     this.money = new MoneyStore(database)
     this.shares = new LedgerShares(home.genesis)
-    this.failed = new Promise((_, reject) => {
-      this.#fail = reject
-    })
     this.failed.catch(() => {})
   }
 
@@ -83,7 +81,7 @@ export class Context {
   }
 
   stopOn(error: unknown): void {
-    if (!this.#isClosing) this.#fail(error)
+    if (!this.#isClosing) this.#failure.reject(error)
   }
 
   /** The auditor is stopping, so nothing may stop it any more. */

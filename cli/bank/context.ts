@@ -3,6 +3,7 @@
 
 import { createSignatureCheck } from '../../node/checked-signatures.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
@@ -40,12 +41,12 @@ export class Context {
   readonly books = new Turn()
   /** Holders of lost tokens are searched in these turns. A turn of `books` may run inside one. */
   readonly searches = new Turn()
+  readonly #failure = withResolvers<never>()
   /** Rejects if the bank cannot continue because a write failed. */
-  readonly failed: Promise<never>
+  readonly failed = this.#failure.promise
   readonly #database: Database
   readonly #keys: readonly Uint8Array[]
   readonly #check = createSignatureCheck()
-  #fail!: (error: unknown) => void
 
   constructor(home: BankHome, database: Database, log: PartyLog) {
     this.home = home
@@ -58,9 +59,6 @@ export class Context {
     this.shares = new LedgerShares(home.genesis)
     this.#database = database
     this.#keys = validatorKeys(home.genesis)
-    this.failed = new Promise((_, reject) => {
-      this.#fail = reject
-    })
     this.failed.catch(() => {})
   }
 
@@ -93,14 +91,14 @@ export class Context {
     try {
       await this.#database.write(operations, { sync: true })
     } catch (error) {
-      this.#fail(error)
+      this.#failure.reject(error)
       throw error
     }
   }
 
   /** Stops the bank, because it cannot continue. */
   stopOn(error: unknown): void {
-    this.#fail(error)
+    this.#failure.reject(error)
   }
 
   async close(): Promise<void> {

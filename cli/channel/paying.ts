@@ -3,6 +3,7 @@
 import { constants, open } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { deadline } from '../../node/deadline.ts'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -143,13 +144,10 @@ export async function closeWithoutVendor(channels: WalletChannels, channel: Dige
     channels.listening(channel).catch(() => {}),
   )
   if (there) {
-    let hear!: () => void
-    const heard = new Promise<void>(resolve => {
-      hear = resolve
-    })
+    const { promise: heard, resolve: hear } = withResolvers()
     const connection = await ChannelConnection.open(channels, channel, there.multiaddrs, {
       onCurrent: hear,
-      onFault: hear,
+      onFault: () => hear(),
     })
     await atMost(objectionMs, heard)
     await connection.stop()

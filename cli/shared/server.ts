@@ -4,6 +4,7 @@
 import Fastify, { type FastifyInstance, type FastifyRequest } from 'fastify'
 import { boundConnections, httpServerOptions } from '../../node/monitoring/http-server.ts'
 import { shutDown } from '../../node/shut-down.ts'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { Admission, readBody } from './admission.ts'
@@ -173,10 +174,7 @@ export async function runService(
   home: { readonly http: { host: string; port: number }; readonly runFile: string },
   onReady: (http: string) => void,
 ): Promise<void> {
-  let stop!: () => void
-  const stopped = new Promise<void>(resolve => {
-    stop = resolve
-  })
+  const { promise: stopped, resolve: stop } = withResolvers()
   process.once('SIGINT', stop)
   process.once('SIGTERM', stop)
   try {

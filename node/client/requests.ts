@@ -2,6 +2,7 @@
 // again at each that connects later, until it is settled.
 import type { Digest } from '../../proto/hash.ts'
 import type { ClientFrame, RecordAnswer } from '../../proto/wire/codec.ts'
+import { withResolvers } from '../with-resolvers.ts'
 import { clientSettings } from './settings.ts'
 import type { VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
@@ -102,23 +103,18 @@ export class Retries {
 /** A request with one result. By default it begins again at a validator whose pause is over. */
 export abstract class Question<T> implements Request {
   readonly id: number
-  readonly answered: Promise<T>
+  readonly #answer = withResolvers<T>()
+  readonly answered = this.#answer.promise
   protected readonly context: RequestContext
   protected readonly retries: Retries
   /** From then on, f+1 answers are enough. */
   protected gatherUntil: number
-  #resolve!: (result: T) => void
-  #reject!: (error: Error) => void
 
   constructor(id: number, context: RequestContext) {
     this.id = id
     this.context = context
     this.retries = new Retries(context)
     this.gatherUntil = context.now() + clientSettings.gatherMs
-    this.answered = new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
   }
 
   abstract begin(link: ValidatorLink): void
@@ -126,7 +122,7 @@ export abstract class Question<T> implements Request {
 
   protected settle(result: T): void {
     this.context.settle(this)
-    this.#resolve(result)
+    this.#answer.resolve(result)
   }
 
   /**
@@ -152,7 +148,7 @@ export abstract class Question<T> implements Request {
   }
 
   stop(error: Error): void {
-    this.#reject(error)
+    this.#answer.reject(error)
   }
 }
 

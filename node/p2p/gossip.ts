@@ -1,7 +1,7 @@
 // Spreads records among validators over gossipsub. Nothing depends on it: lost records are announced on the links and
 // fetched.
 
-import './with-resolvers.ts'
+import '../with-resolvers.ts'
 import { createHash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, gossipsub, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
 import { type Connection, type Stream, start, stop } from '@libp2p/interface'

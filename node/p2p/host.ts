@@ -1,7 +1,7 @@
 // The libp2p host of a validator or a client: who may connect (decided by key, before any protocol runs), streams by
 // role, and penalties.
 import { deadline } from '../deadline.ts'
-import './with-resolvers.ts'
+import '../with-resolvers.ts'
 import { noise } from '@chainsafe/libp2p-noise'
 import { yamux } from '@chainsafe/libp2p-yamux'
 import { privateKeyFromRaw, publicKeyFromRaw } from '@libp2p/crypto/keys'

@@ -6,6 +6,7 @@ import { LRUCache } from 'lru-cache'
 import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../../node/client/types.ts'
 import { claimRefusal, proofRefusal } from '../../../node/ledger/channels.ts'
 import type { WriteOp } from '../../../node/storage/database.ts'
+import { withResolvers } from '../../../node/with-resolvers.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import { channelDigest } from '../../../proto/channel/terms.ts'
@@ -148,10 +149,7 @@ export class ChannelBook {
   /** Has the ledger open a channel. Resolves once it is open, whoever submitted the opening, or with the refusal. */
   async open(opening: SignedOpening, caller = ''): Promise<OpeningRefused | undefined> {
     const channel = channelDigest(opening.terms)
-    let wake!: () => void
-    const told = new Promise<void>(resolve => {
-      wake = resolve
-    })
+    const { promise: told, resolve: wake } = withResolvers()
     this.#waiting.set(channel, (this.#waiting.get(channel) ?? new Set()).add(wake))
     if (this.#context.channels.file(channel)?.status) wake()
     const submitted = this.submit({ channel, content: opening }, caller).then(({ verdict: { refusal }, time }) => {

@@ -1,5 +1,5 @@
-// Adds Promise.withResolvers (ECMA-262 2024, 27.2.4.8) to Node 20, because libp2p 3 needs it. Import it before
-// libp2p.
+// Promise.withResolvers (ECMA-262 2024, 27.2.4.8), which Node 20 lacks. Importing this file also adds it to `Promise`,
+// because libp2p 3 needs it there: import it before libp2p.
 
 interface Resolvers<T> {
   promise: Promise<T>
@@ -7,10 +7,11 @@ interface Resolvers<T> {
   reject: (reason?: unknown) => void
 }
 
-function withResolvers<T>(this: PromiseConstructor): Resolvers<T> {
+/** Creates a promise with the functions that settle it. */
+export function withResolvers<T = void>(): Resolvers<T> {
   let resolve!: (value: T | PromiseLike<T>) => void
   let reject!: (reason?: unknown) => void
-  const promise = new this<T>((accept, refuse) => {
+  const promise = new Promise<T>((accept, refuse) => {
     resolve = accept
     reject = refuse
   })
