@@ -1,5 +1,4 @@
 // What the simulated build of consensus alone offers.
-export { replay } from './replay.ts'
 export { drawScenario } from './scenario.ts'
 export { runSchedule } from './schedule.ts'
 export { shrink } from './shrink.ts'

@@ -8,7 +8,9 @@ import { loadSimulated } from '../../simulated/build.ts'
 const folder = path.join(import.meta.dirname, 'scenarios')
 
 test.for(fs.readdirSync(folder))('%s', async name => {
-  const { replay } = await loadSimulated<typeof import('./index.ts')>('testnet/search/consensus/index.ts')
+  const { replay } = await loadSimulated<typeof import('../../testing/consensus-scenarios.ts')>(
+    'testnet/testing/consensus-scenarios.ts',
+  )
   const file = path.join(folder, name)
   const text = fs.readFileSync(file, 'utf8')
   const actual = await replay(text)

@@ -1,16 +1,17 @@
-// Plays scenarios/*.txt: blocks of commands, each followed by `----` and by what validators did meanwhile.
-import { type AdversaryName, adversaryNames } from '../../../consensus/adversaries/index.ts'
-import type { Observed } from '../../../consensus/invariants/invariant.ts'
-import type { Message } from '../../../consensus/types.ts'
-import { MupibError } from '../../../proto/errors.ts'
-import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
-import type { SignedRecord } from '../../../proto/records.ts'
-import { injectedOf } from '../../network/byzantine/injected.ts'
-import { Scheduler } from '../../simulated/scheduler.ts'
-import { Links } from './links.ts'
-import { Bank, banks, genesisOf } from './network.ts'
-import { Validator, type World } from './validator.ts'
-import { Words } from './words.ts'
+// Plays search/consensus/scenarios/*.txt: blocks of commands, each followed by `----` and by what validators did
+// meanwhile.
+import { type AdversaryName, adversaryNames } from '../../consensus/adversaries/index.ts'
+import type { Observed } from '../../consensus/invariants/invariant.ts'
+import type { Message } from '../../consensus/types.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { type Genesis, genesisHash } from '../../proto/genesis.ts'
+import type { SignedRecord } from '../../proto/records.ts'
+import { injectedOf } from '../network/byzantine/injected.ts'
+import { Links } from '../search/consensus/links.ts'
+import { Bank, banks, genesisOf } from '../search/consensus/network.ts'
+import { Validator, type World } from '../search/consensus/validator.ts'
+import { Words } from '../search/consensus/words.ts'
+import { Scheduler } from '../simulated/scheduler.ts'
 
 type Options = ReadonlyMap<string, string>
 
