@@ -2,7 +2,7 @@
 // ready, a graceful stop. A route is only for the party's own operator unless its `access` says otherwise.
 
 import Fastify, { type FastifyInstance, type FastifyRequest } from 'fastify'
-import { boundConnections, httpServerOptions } from '../../node/monitoring/http-server.ts'
+import { boundConnections, httpServerOptions, listenAt } from '../../node/monitoring/http-server.ts'
 import { shutDown } from '../../node/shut-down.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import type { Certificate } from '../../proto/certificates.ts'
@@ -140,21 +140,10 @@ export function callerOf(request: FastifyRequest): Certificate {
 }
 
 /** Listens and returns the address. Throws `port_taken`, `permission`, `bad_config`. */
-export async function listen(server: FastifyInstance, http: { host: string; port: number }): Promise<string> {
-  try {
-    await server.listen(http)
-  } catch (error) {
-    const failure = toMupibError(error)
-    if (failure.code !== 'port_taken') throw failure
-    throw new MupibError('port_taken', `something else listens on ${http.host}:${http.port}`, {
-      hint: 'choose another http port in the config, or 0',
-      cause: error,
-    })
-  }
-  const bound = server.server.address()
-  const port = typeof bound === 'object' && bound !== null ? bound.port : http.port
-  return `http://${http.host.includes(':') ? `[${http.host}]` : http.host}:${port}`
-}
+export const listen = (server: FastifyInstance, http: { host: string; port: number }): Promise<string> =>
+  listenAt(server, http).catch(error => {
+    throw toMupibError(error)
+  })
 
 /** What `runService` needs. */
 export interface Service {

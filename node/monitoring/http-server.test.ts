@@ -1,8 +1,9 @@
 import * as http from 'node:http'
 import * as net from 'node:net'
+import type { FastifyInstance } from 'fastify'
 import { expect, it } from 'vitest'
 import { stopAfter, until } from '../testing/p2p.ts'
-import { boundConnections } from './http-server.ts'
+import { boundConnections, listenAt } from './http-server.ts'
 
 it('closes the oldest connection for one too many, but none that is protected', async () => {
   const server = http.createServer()
@@ -28,4 +29,10 @@ it('closes the oldest connection for one too many, but none that is protected', 
   release()
   for (let more = 0; more < 3; more++) await open()
   expect(isClosed()).toEqual([true, true, true, true, false, false, false])
+})
+
+it('writes an IPv6 address in brackets, as a URL needs it', async () => {
+  // not every machine has IPv6
+  const server = { listen: async () => {}, server: { address: () => ({ port: 4100 }) } } as unknown as FastifyInstance
+  expect(await listenAt(server, { host: '::1', port: 0 })).toBe('http://[::1]:4100')
 })

@@ -1,6 +1,8 @@
-// Shared by all HTTP servers: slow senders are cut off, and the number of connections is limited.
+// Shared by all HTTP servers: they listen in the same way, cut off slow senders, and limit the number of connections.
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
+import type { FastifyInstance } from 'fastify'
+import { MupibError } from '../../proto/errors.ts'
 
 /** Options for Fastify; times in milliseconds. */
 export const httpServerOptions = {
@@ -12,6 +14,27 @@ export const httpServerOptions = {
   ajv: { customOptions: { validateSchema: false } },
   http: { headersTimeout: 10_000, connectionsCheckingInterval: 5_000 },
 } as const
+
+/** Listens and returns the server's URL. Throws `port_taken`, `permission`, or else the system's own error. */
+export async function listenAt(server: FastifyInstance, address: { host: string; port: number }): Promise<string> {
+  const { host } = address
+  try {
+    await server.listen(address)
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException
+    const where = `${host}:${address.port}`
+    if (code === 'EADDRINUSE')
+      throw new MupibError('port_taken', `something else listens on ${where}`, {
+        hint: 'choose another http port in the config, or 0',
+        cause,
+      })
+    if (code === 'EACCES') throw new MupibError('permission', `may not listen on ${where}`, { cause })
+    throw cause
+  }
+  const bound = server.server.address()
+  const port = typeof bound === 'object' && bound ? bound.port : address.port
+  return `http://${host.includes(':') ? `[${host}]` : host}:${port}`
+}
 
 const connectionsMax = 4_096
 /** How fast a server discards the bodies of all requests that it has answered without reading them. */

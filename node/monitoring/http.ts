@@ -1,7 +1,7 @@
 // A validator's read-only pages on loopback: status, metrics, blocks, tokens, evidence and a stream of events.
 import Fastify, { type FastifyInstance } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
-import { boundConnections, httpServerOptions } from './http-server.ts'
+import { boundConnections, httpServerOptions, listenAt } from './http-server.ts'
 
 /** An event as sent on /events and written to the log. */
 export interface NodeEvent {
@@ -72,21 +72,7 @@ export async function startHttp(
   })
   addPages(server, reader)
   addEvents(server, reader)
-  try {
-    await server.listen(address)
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    const where = `${address.host}:${address.port}`
-    if (code === 'EADDRINUSE')
-      throw new MupibError('port_taken', `something else listens on ${where}`, {
-        hint: 'choose another http port in the config, or 0',
-      })
-    if (code === 'EACCES') throw new MupibError('permission', `may not listen on ${where}`)
-    throw error
-  }
-  const bound = server.server.address()
-  const port = typeof bound === 'object' && bound ? bound.port : address.port
-  return { url: `http://${address.host}:${port}`, stop: () => server.close() }
+  return { url: await listenAt(server, address), stop: () => server.close() }
 }
 
 function addPages(server: FastifyInstance, reader: NodeReader): void {
