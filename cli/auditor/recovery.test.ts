@@ -6,14 +6,12 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { zeroDigest } from '../../proto/hash.ts'
 import { renewCertificate } from '../../proto/issuing.ts'
-import { signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
-import { identify, openAccount } from '../testing/bank.ts'
+import { endAuditor, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, userKey } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
@@ -100,12 +98,8 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   const forged = { ...first!.transfer!, signature: new Uint8Array(64) }
   await till.store.putStatus(first!.digest, { ...first!, transfer: forged })
 
-  const { ledger, genesis } = world.net
-  const { name, role, certificate, tokenValue } = genesis.members.find(member => member.role === 'auditor')!
-  const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest }
-  const end = { kind: 'membership', action: 'end', ...heading, name, role, certificate, tokenValue } as const
-  ledger.take(signRecord(end, keyOf('authority')).bytes)
-  await vi.waitFor(() => expect(world.bank.home.members.named(role, name).hasEnded).toBe(true))
+  endAuditor(world.net)
+  await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
   // nor is a refusal of the vendor itself the last word
   const refusal = new MupibError('no_account', 'not opened again yet')
   let refusals = 4

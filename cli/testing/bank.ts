@@ -31,6 +31,14 @@ export async function identify(
   return { network: net.ledger.network, key, certificate, roots }
 }
 
+/** Makes the ledger end the membership of the auditor in genesis, by the authority's first record. */
+export function endAuditor({ ledger, genesis }: TestNetwork): void {
+  const { name, role, certificate, tokenValue } = genesis.members.find(member => member.role === 'auditor')!
+  const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest }
+  const end = { kind: 'membership', action: 'end', ...heading, name, role, certificate, tokenValue } as const
+  ledger.take(signRecord(end, keyOf('authority')).bytes)
+}
+
 /**
  * Makes the ledger admit a certificate's member, or give a member its next certificate. Returns the record's digest.
  */
