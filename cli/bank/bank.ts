@@ -272,9 +272,8 @@ export class Bank {
    */
   async issueFinal(request: IssueRequest): Promise<HandedOut & { readonly order: string }> {
     const { publication, order } = await this.issue(request)
-    await this.publish(publication)
-    // the ledger may have refused it meanwhile, and another caller was told
-    this.#issuing.checkRefused(request.holder, order)
+    // the order says best what became of it, also if only another caller was told of the ledger's refusal
+    await this.publish(publication).finally(() => this.#issuing.checkRefused(request.holder, order))
     return { order, ...this.handOut(publication, { holder: request.holder, order }) }
   }
 

@@ -76,13 +76,13 @@ export class Issuing {
     return this.checkRefused(order.holder, order.order).publication
   }
 
-  /** Returns an order. Throws the ledger's refusal if its publication was refused. */
+  /** Returns an order. Throws the ledger's refusal, with `refunded`, if its publication was refused. */
   checkRefused(holder: Uint8Array, order: string): PaidOrder {
     const paid = this.#context.tokens.order(toHex(holder), order)!
     if (paid.refusal === undefined) return paid
-    const hint =
-      paid.refusal === 'store_behind' ? 'ask the operator of the bank' : 'the money went back: try another order'
-    throw new MupibError(paid.refusal, `order ${order} was refused: ${paid.refusal}`, { hint })
+    const refunded = paid.refusal !== 'store_behind'
+    const hint = refunded ? 'the money went back: try another order' : 'ask the operator of the bank'
+    throw new MupibError(paid.refusal, `order ${order} was refused: ${paid.refusal}`, { hint, refunded })
   }
 
   async #pay(order: TokenOrder): Promise<PaidOrder> {

@@ -71,6 +71,14 @@ describe('withdrawing', () => {
     expect(await wallet.recover()).toEqual({ outcomes: [], problem: undefined })
   })
 
+  it('drops an order whose tokens the ledger refuses, and has its money back', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    world.net.ledger.passTo(world.bank.home.certificate.facts.notAfter + 1)
+    await expect(wallet.withdraw(4)).rejects.toMatchObject({ code: 'certificate_dead' })
+    expect([wallet.book.openEntries, world.moneyOf(wallet)]).toEqual([[], 10n])
+  })
+
   it('pays once for an order whose answer was lost together with the store of the bank', async () => {
     const { world } = await setUp({ idleMs: 100 })
     const wallet = await world.wallet('alice', 10)

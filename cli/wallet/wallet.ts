@@ -62,7 +62,7 @@ export interface Outcome<T extends Entry = Entry> {
 
 const defaultDeadlineMs = 120_000
 
-/** Errors with which a bank refuses an order for good. */
+/** Errors with which a bank refuses an order for good. It also does so by saying that it has refunded one. */
 const orderRefusals: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'insufficient_funds',
   'no_account',
@@ -160,7 +160,8 @@ export class Wallet {
       )
       return done
     } catch (error) {
-      if (error instanceof MupibError && orderRefusals.has(error.code)) await this.book.drop(entry)
+      const { code, fields } = toMupibError(error)
+      if (orderRefusals.has(code) || fields.refunded === true) await this.book.drop(entry)
       throw error
     }
   }
