@@ -94,6 +94,7 @@ const actions = {
   ioError: z.strictObject({ nodes: targets }),
   oldSnapshot: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
   wipe: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
+  restartWallets: z.strictObject({}).transform(() => ({})),
   oldWallet: z.strictObject({}),
   // clocks
   clockSkew: z.strictObject({ nodes: targets, by: signedDuration }),
@@ -111,9 +112,14 @@ const actions = {
     'a vendor, the till, a client or user-1',
   ),
   /** Another certificate for the same key, with which the member is started again. */
-  renew: party(/^(bank|auditor(-2)?|vendor-\d+|till|client-\d+)$/, 'a vendor, the till or a client'),
+  renew: party(/^(bank|auditor(-2)?|vendor-\d+|till|client-\d+)$/, 'a vendor, the till or a client').extend({
+    /** It expires after this time. Left out, after a month. */
+    validFor: duration.optional(),
+  }),
   /** The member is admitted with a new key, and started again with it. */
   admit: party(/^(bank|auditor(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
+  /** The authority ends an auditor's membership for good. */
+  remove: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
   /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
   join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
 } as const

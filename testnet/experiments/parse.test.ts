@@ -280,6 +280,8 @@ test('an experiment written as a file reads as the same experiment', () => {
     flood: '{by: stranger, what: connections}',
     revoke: '{member: auditor}',
     oldWallet: '{}',
+    restartWallets: '{}',
+    remove: '{member: auditor-2}',
     renew: '{member: bank}',
     admit: '{member: auditor}',
     join: '{member: auditor-2}',

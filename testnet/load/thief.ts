@@ -46,13 +46,13 @@ export class Thief {
     this.#robbing.catch(() => {})
   }
 
-  async #watch({ wallet }: WalletShopper): Promise<void> {
+  async #watch(shopper: WalletShopper): Promise<void> {
     const { signal } = this.#ending
     const { ledger } = this.#client
     let last = { number: 0, digest: zeroDigest }
     let seen = 0
     while (!signal.aborted) {
-      for (const entry of wallet.book.openEntries) {
+      for (const entry of shopper.wallet.book.openEntries) {
         if (signal.aborted || entry.kind !== 'payment' || entry.number <= seen) continue
         seen = entry.number
         if (this.#random.fraction() >= this.#rates.thefts) continue

@@ -1,7 +1,9 @@
 // An honest user with a real wallet. Only the vendor may cheat in its purchases.
 
+import { dirname } from 'node:path'
 import { atMost } from '../../cli/shared/timers.ts'
 import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../cli/wallet/entries.ts'
+import { openWalletHome } from '../../cli/wallet/home.ts'
 import { type Outcome, Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
@@ -33,7 +35,9 @@ const pauseAfter = (since: number, signal: AbortSignal): Promise<void> =>
   pause(Math.max(againMs, (performance.now() - since) / 8), signal)
 
 export class WalletShopper extends Shopper {
-  readonly wallet: Wallet
+  /** Another one after each restart. */
+  wallet: Wallet
+  #restarting: Promise<void> | undefined
   #recovery: Promise<unknown> | undefined
   /** How far the last recovery came with each open entry. */
   #recovered: readonly Outcome[] = []
@@ -47,6 +51,21 @@ export class WalletShopper extends Shopper {
     return new WalletShopper(await Wallet.open({ home }), options)
   }
 
+  /** Closes the wallet in the middle of its work and opens it again, as between two commands. */
+  restart(): Promise<void> {
+    const reopen = async (): Promise<void> => {
+      await this.wallet.close()
+      this.wallet = await Wallet.open({ home: openWalletHome(dirname(this.home.store)) })
+      this.#restarting = undefined
+    }
+    this.#restarting ??= reopen()
+    return this.#restarting
+  }
+
+  #withWallet<T>(work: (wallet: Wallet) => Promise<T>): Promise<T> {
+    return this.#restarting !== undefined ? this.#restarting.then(() => this.#withWallet(work)) : work(this.wallet)
+  }
+
   protected get free(): number {
     const deadline = Date.now() + this.options.deadlineMs
     let count = 0
@@ -58,7 +77,7 @@ export class WalletShopper extends Shopper {
   protected async order(count: number, until: number): Promise<void> {
     const isAwaited = ({ kind }: Entry): boolean => kind === 'withdrawal' && Date.now() <= until
     try {
-      await this.wallet.withdraw(count)
+      await this.#withWallet(wallet => wallet.withdraw(count))
     } catch (error) {
       if (!this.wallet.book.openEntries.some(isAwaited)) throw error
       unlessBug(error)
@@ -69,7 +88,7 @@ export class WalletShopper extends Shopper {
   protected async pay({ vendor, item, price, behaviour }: Purchase): Promise<Payment> {
     const { deadlineMs } = this.options
     const start = performance.now()
-    const { entry, problem } = await this.wallet.pay({ vendor, item, price, deadlineMs })
+    const { entry, problem } = await this.#withWallet(wallet => wallet.pay({ vendor, item, price, deadlineMs }))
     const refused = problem && refusalIn(problem)
     const last = refused === undefined ? await this.#lastWordOn(entry) : entry
     const { state, digest, authorization, payment } = last
@@ -94,6 +113,7 @@ export class WalletShopper extends Shopper {
     const endsAt = entry.payment.details.deadline + lastWordMs
     while (isOpen(latest) && !signal.aborted && Date.now() < endsAt) {
       await atMost(endsAt - Date.now(), this.#recover())
+      while (this.#restarting !== undefined) await this.#restarting
       latest = this.wallet.book.store.entry(entry.number) as PaymentEntry
       if (isOpen(latest)) await pauseAfter(since, signal)
     }
@@ -104,18 +124,18 @@ export class WalletShopper extends Shopper {
   async reclaim(): Promise<void> {
     await Promise.all(this.wallet.book.openEntries.map(entry => entry.kind === 'payment' && this.#lastWordOn(entry)))
     // a fault may have begun some that nobody else waits for
-    await this.settle(({ kind }) => kind === 'return')
+    await this.settle(({ kind }) => kind !== 'payment')
   }
 
   /** Its payments, with what vendors and auditors have signed about them. */
   async payments(): Promise<PaymentEntry[]> {
-    return (await this.wallet.history()).filter(entry => entry.kind === 'payment')
+    return (await this.#withWallet(wallet => wallet.history())).filter(entry => entry.kind === 'payment')
   }
 
   async giveBack(): Promise<void> {
     if (this.wallet.book.openEntries.filter(({ kind }) => kind === 'return').length >= openReturnsMax) return
     try {
-      const [begun] = await this.wallet.returnTokens(1)
+      const [begun] = await this.#withWallet(wallet => wallet.returnTokens(1))
       await this.settle(({ number }) => number === begun!.entry.number)
     } catch (error) {
       // it has no token left
@@ -135,8 +155,7 @@ export class WalletShopper extends Shopper {
 
   /** Runs one recovery for everybody who asks for it at the same time. */
   #recover(): Promise<unknown> {
-    this.#recovery ??= this.wallet
-      .recover()
+    this.#recovery ??= this.#withWallet(wallet => wallet.recover())
       .then(({ outcomes }) => {
         this.#recovered = outcomes
       })
@@ -170,6 +189,7 @@ export class WalletShopper extends Shopper {
 
   override async close(): Promise<void> {
     await super.close()
+    await this.#restarting
     await this.wallet.close()
   }
 }

@@ -80,6 +80,8 @@ export function drawExperiment(seed: number): Manifest {
   const isSwindled = seed % 10 === 6 && !manifest.faults.some(({ action }) => action === 'oldSnapshot')
   const load = { ...manifest.load, swindles: isSwindled ? 0.3 : 0 }
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
+  if (seed % 10 === 8) faults.push(...drawPartings(new Random(seed).fork(81), { ...manifest, faults }))
+  if (seed % 10 === 7) return withExpiry(new Random(seed).fork(82), { ...manifest, load, faults })
   if (seed % 10 !== 9) return { ...manifest, load, faults }
   const people = drawPeople(new Random(seed).fork(80), manifest)
   // long enough to see that nobody deals with a revoked party any more
@@ -88,6 +90,31 @@ export function drawExperiment(seed: number): Manifest {
 }
 
 const once = { lasts: undefined, every: undefined }
+
+/** Somebody's certificate expires in mid-load, and is renewed too late. */
+function withExpiry(random: Random, manifest: Manifest): Manifest {
+  const { load, phases, faults } = manifest
+  const member = random.pick(['bank', 'auditor', ...(load.channels ? ['till', 'client-1'] : ['vendor-1'])])
+  if (faults.some(fault => 'member' in fault && fault.member === member)) return manifest
+  const at = random.below(500)
+  const renewedAt = at + random.between(2_500, 4_000)
+  const renewals: Fault[] = [
+    { ...once, at, action: 'renew', member, validFor: 2_000 },
+    { ...once, at: renewedAt, action: 'renew', member },
+  ]
+  const longer = { ...phases, faults: Math.max(phases.faults, renewedAt + 1) }
+  return { ...manifest, phases: longer, faults: [...faults, ...renewals] }
+}
+
+/** Wallets are interrupted again and again, and most second auditors are removed. */
+function drawPartings(random: Random, { network, phases, faults }: Manifest): Fault[] {
+  const restarts: Fault = { ...once, at: random.below(200), every: random.pick([130, 450]), action: 'restartWallets' }
+  // these need an open wallet, or an auditor that can still start
+  const isIn = (pattern: RegExp): boolean => faults.some(fault => pattern.test(JSON.stringify(fault)))
+  if (isIn(/oldWallet/)) return []
+  if (network.auditors < 2 || isIn(/member":"auditor-2/) || random.chance(0.3)) return [restarts]
+  return [restarts, { ...once, at: random.below(phases.faults), action: 'remove', member: 'auditor-2' }]
+}
 
 /** The certificate of a vendor or a user is renewed, revoked, replaced, or revoked and then replaced. */
 function drawPeople(random: Random, { load, phases, faults }: Manifest): Fault[] {

@@ -1,5 +1,6 @@
 // Rules that follow from the numbers, expiries and trust of a run's records, beside those that every report holds a run against.
 
+import { waitMsMax } from '../../cli/auditor/intake.ts'
 import { pauses } from '../../cli/vendor/retries.ts'
 import { recoveryOf } from '../experiments/checkers/healing.ts'
 import { check } from '../experiments/checkers/index.ts'
@@ -118,6 +119,7 @@ const honestNeverBlamed: Checker = run => {
   for (const { user, behaviour, reason, payment = '' } of eventsOf(run, 'payment')) {
     if (!names.has(user) || behaviour !== 'honest') continue
     payments.add(payment)
+    if (reason === 'store_behind') inquiry.broken(`the wallet of ${user} takes its store for an old copy`)
     if (['invalid_tokens', 'blocked', 'block_invalid'].includes(reason ?? ''))
       inquiry.broken(`payment ${brief(payment)} of ${user} is declined: ${reason}`)
   }
@@ -153,10 +155,14 @@ const allFinished: Checker = run => {
   // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later
   const isLost = [...harmed].some(name => name.startsWith('auditor'))
   const healedAt = phaseAt(run, 'healed') ?? 0
-  const revoked = [...eventsOf(run, 'revoked')].map(({ party }) => party)
-  let isAllTold = !revoked.includes('user-1')
+  const isRemoved = [...eventsOf(run, 'fault')].some(({ action }) => action === 'remove')
+  // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
+  let isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
   let pledged = 0
-  for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
+  for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens, waited } of eventsOf(
+    run,
+    'payment',
+  )) {
     const mayBeLost = at - latencyMs <= healedAt
     if (isLost && mayBeLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
     if (outcome !== 'unknown') continue
@@ -165,8 +171,10 @@ const allFinished: Checker = run => {
     isAllTold = false
     // nor does a revoked one give receipts
     if (reason === noReceipt && revokedIn(run).includes(vendor)) continue
-    // a user of the load gives up some time after the deadline, even if everybody is still away or has just come back
-    if (honest.has(user) && !isLost && at > healedAt + askedAgainMs)
+    // A user of the load gives up some time after the deadline, even if everybody is still away or has just come back. A removed
+    // auditor does not hear of that, and keeps a long poll open.
+    const pollMs = isRemoved && waited ? waitMsMax : 0
+    if (honest.has(user) && !isLost && at > healedAt + askedAgainMs + pollMs)
       inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)
   }
   for (const { money } of eventsOf(run, 'money'))

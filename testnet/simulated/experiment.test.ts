@@ -84,6 +84,7 @@ const faults: Readonly<Record<string, readonly object[]>> = {
     { clockDrift: { nodes: 'v3', rate: 0.1 } },
   ],
   'floods and old wallets': [{ flood: { by: 'auditor', perSecond: 100 } }, { oldWallet: {} }],
+  'interrupted wallets': [{ restartWallets: {} }],
   revocations: [{ revoke: { member: 'auditor' } }],
   'renewals and new keys': [{ renew: { member: 'auditor' } }, { admit: { member: 'bank' } }],
 }
@@ -92,7 +93,7 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
     const notGiven = ['littleHeap', 'noDescriptors']
-    expect([...given, 'join', ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
+    expect([...given, 'join', 'remove', ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
   })
 
   it('also for a cheat that orders tokens from a bank with a new certificate', async () => {

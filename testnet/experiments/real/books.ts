@@ -2,9 +2,10 @@
 
 import type { StatementOfJson } from '../../../cli/bank/json.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
+import { eventOf } from '../../../cli/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Market, Operator } from '../../load/market.ts'
-import { type Shopper, unlessBug } from '../../load/shopper.ts'
+import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
 import type { WalletShopper } from '../../load/wallet-shopper.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
@@ -46,6 +47,8 @@ export interface BooksSeen {
   readonly issued: readonly BankRow[]
   /** Orders that the bank has filled, of those users who still wait for one. */
   readonly filled: ReadonlySet<string>
+  /** Serials of the tokens that users spent through an auditor that was removed, maybe before it had sent them. */
+  readonly abandoned: readonly string[]
   readonly accounts: MoneySeen['books']
   readonly insurance: readonly Extract<Seen, { type: 'insurance' }>[]
 }
@@ -69,7 +72,16 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
 async function filledOrders({ bank }: Market, users: readonly WalletShopper[]): Promise<Set<string>> {
   const waiting = users.filter(({ openOrders }) => openOrders.length > 0)
   const statements = await Promise.all(waiting.map(({ key }) => bank<StatementOfJson>('GET', `/statement/${key}`)))
-  return new Set(statements.flatMap(({ rows }) => rows.flatMap(row => (row.kind === 'issue' ? row.reference : []))))
+  const rows = statements.flatMap(statement => statement.rows)
+  const isRefunded = (order: string): boolean =>
+    rows.some(row => row.kind === 'refund' && row.reference.endsWith(order))
+  return new Set(rows.flatMap(({ kind, reference }) => (kind === 'issue' && !isRefunded(reference) ? reference : [])))
+}
+
+async function abandonedTokens({ auditors }: Market, users: readonly WalletShopper[]): Promise<string[]> {
+  const left = users.filter(({ home }) => !auditors.has(home.own.auditor))
+  const payments = (await Promise.all(left.map(user => user.payments()))).flat()
+  return payments.flatMap(({ state, payment }) => (eventOf(state) === 'spend' ? payment.tokens.map(serialOf) : []))
 }
 
 /** Asks bank and auditors for their books. Throws where one of them does not answer. */
@@ -101,7 +113,8 @@ export async function readBooks(
   const accounts = checks.map(({ check, expected, found, faults: [fault] }) => {
     return { name: check, left: expected, right: found, fault }
   })
-  return { issued: books.outstandingTokens, filled: await filledOrders(network, users), accounts, insurance }
+  const [filled, abandoned] = await Promise.all([filledOrders(network, users), abandonedTokens(network, users)])
+  return { issued: books.outstandingTokens, filled, abandoned, accounts, insurance }
 }
 
 interface ShownBlock {
@@ -143,7 +156,7 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
 
 /** Counts every token where its holder, the bank or the ledger has it. */
 export function countMoney(
-  { issued, filled, accounts }: BooksSeen,
+  { issued, filled, abandoned, accounts }: BooksSeen,
   { consumed, returned, late }: StoredChain,
   holders: readonly Shopper[],
 ): MoneySeen {
@@ -158,6 +171,7 @@ export function countMoney(
     isFilled: (order: string) => filled.has(order),
   }
   const held = holders.map(holder => holder.held(gone))
+  const unsent = abandoned.filter(serial => !gone.isConsumed(serial) && !gone.isExpired(serial))
   const redeemed = sum(row => row.redeemed)
   // of what was spent, the bank has kept what nobody redeemed in time
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
@@ -165,7 +179,7 @@ export function countMoney(
   return {
     issued: sum(row => row.issued),
     held: held.reduce((total, { free }) => total + free, 0),
-    queued: held.reduce((total, { pledged }) => total + pledged, 0),
+    queued: held.reduce((total, { pledged }) => total + pledged, unsent.length),
     consumedUnredeemed: due - paid,
     redeemed,
     takenBack: sum(row => row.returned),

@@ -62,6 +62,8 @@ export class Field {
   readonly #replaced = new Set<string>()
   /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
   readonly revoked = new Set<string>()
+  /** Auditors that are no members any more, and whose books nobody can read. */
+  readonly removed = new Set<string>()
   /** Vendors that have got a new key, and with it a new account. */
   readonly rekeyed = new Set<Actor>()
   /** Auditors that have yet to join. Until then nothing starts them. */

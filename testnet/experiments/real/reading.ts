@@ -3,9 +3,11 @@
 import * as fs from 'node:fs'
 import { openBankHome } from '../../../cli/bank/home.ts'
 import { getJson } from '../../../cli/shared/exchange.ts'
+import { pauses } from '../../../cli/vendor/retries.ts'
 import { codeOf } from '../../../node/faults.ts'
+import type { Market } from '../../load/market.ts'
 import { answerDigest } from '../../load/probes.ts'
-import { type Shopper, unlessBug } from '../../load/shopper.ts'
+import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
@@ -29,19 +31,38 @@ const bookPauseMs = 2_000
 /** What was read while everything still ran, by run. */
 const seenBooks = new WeakMap<RealRun, BooksSeen>()
 
+function marketOf({ context: { network }, field }: RealRun): Market {
+  return { ...network, auditors: new Map([...network.auditors].filter(([name]) => !field.removed.has(name))) }
+}
+
+/** Returns the tills that still wait for an auditor when every payment has had its time. */
+async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[]> {
+  const endsAt = performance.now() + manifest.load.deadline + 2 * pauses.capMs
+  let tills = field.files.vendors.map(({ name }) => name).filter(name => !field.revoked.has(name))
+  for (;;) {
+    const told = await Promise.all(
+      tills.map(name => field.get<{ presented: number; waiting: number }>(name, '/status')),
+    )
+    tills = tills.filter((_, at) => told[at] && told[at].presented + told[at].waiting > 0)
+    if (tills.length === 0 || performance.now() >= endsAt) return tills
+    await pause(againMs)
+  }
+}
+
 /** Finishes what is open, waits until all have caught up, and reads what the running processes say. */
 export async function settle(run: RealRun, isDeciding: boolean, { progress, signal }: EngineOptions): Promise<void> {
-  const { purchases, probes, recorder, context, channels } = run
+  const { purchases, probes, recorder, channels } = run
   progress('no more payments; what is open is finished')
   // from a network that decides nothing there is nothing to wait for
   const limitMs = isDeciding ? drainLimitMs : hopelessLimitMs
-  const flush = (): Promise<boolean> => flushAll(context.network, hopelessLimitMs)
+  const flush = (): Promise<boolean> => flushAll(marketOf(run), hopelessLimitMs)
   const [isIdle] = await Promise.all([purchases.drain(limitMs, flush), probes.drain(limitMs)])
   const leave = (what: string): void => {
     progress(what)
     recorder.see({ type: 'unfinished', what })
   }
   if (!isIdle) leave(['some payments stay open', ...purchases.honest.flatMap(user => user.unfinished())].join('; '))
+  if (isIdle) for (const till of await tillsWithOpenSales(run)) leave(`${till} has open sales`)
   if (channels) {
     progress('channels come to their ends')
     if (!(await channels.drain())) leave('some channels stay open')
@@ -50,13 +71,13 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
       leave(`the channels are not counted: ${unlessBug(error).message}`)
     })
   }
-  const isFlushed = isDeciding && (await flushAll(context.network))
+  const isFlushed = isDeciding && (await flushAll(marketOf(run)))
   if (!(await allCaughtUp(run))) progress('some validators do not catch up')
   await watchRest(run, signal)
   recorder.see({ type: 'phase', phase: 'settled' })
   await finalReads(run)
   const since = recorder.now - Date.now()
-  for (const { at, ...verdict } of await readVerdicts(context.network)) recorder.see(verdict, at + since)
+  for (const { at, ...verdict } of await readVerdicts(marketOf(run))) recorder.see(verdict, at + since)
   if (!isFlushed) {
     leave('an auditor has open transfers: the books are not counted')
     return
@@ -69,9 +90,10 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
 }
 
 /** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
-async function agreedBooks({ context, purchases }: RealRun, signal: AbortSignal): Promise<BooksSeen> {
+async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen> {
+  const { context, purchases } = run
   for (let attempt = 1; ; attempt++) {
-    const all = await readBooks(context.network, purchases.honest, signal)
+    const all = await readBooks(marketOf(run), purchases.honest, signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...context.lost].some(till => name.startsWith(`${till} has delivered`))

@@ -23,7 +23,9 @@ const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'revoke',
   'renew',
   'admit',
+  'remove',
   'join',
+  'restartWallets',
 ])
 
 /** The stretches of all faults, by when they begin. What would begin after the phase is left out, what would outlast it ends with it. */

@@ -6,6 +6,20 @@ const watch = 'cli/vendor/channel-watch.ts'
 
 export const shopBugs: readonly PlantedBug[] = [
   bug(
+    'refunded-order-kept',
+    'a wallet keeps an order open for ever that the ledger has refused and the bank refunded',
+    change('cli/wallet/wallet.ts', 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
+  ),
+  bug(
+    'sale-waits-for-removed-auditor',
+    'a till waits for ever for the verdict of an auditor that was removed',
+    change(
+      till,
+      "named('auditor', auditor).hasEnded ||",
+      "named('auditor', auditor).hasEnded && !(authorization && BUG) ||",
+    ),
+  ),
+  bug(
     'revoked-user-served',
     'tills and auditors go on serving a user who was revoked',
     change(

@@ -40,7 +40,7 @@ function decide(
   })
 }
 
-const days = 30
+const month = { days: 30 }
 
 /** Banks and auditors are members of the ledger. Of vendors and users it knows only that they were revoked. */
 const isMember = (name: string): boolean => !/^(vendor|till|client|user)/.test(name)
@@ -63,8 +63,18 @@ export const revoke: Begin<'revoke'> = async (context, { member }) => {
   return { nodes: [member], text: `certificate of ${member} revoked`, end: nothingToEnd }
 }
 
+export const remove: Begin<'remove'> = async (context, { member }) => {
+  decide(context, member, 'removal', async asking => {
+    const { height } = await authority.end(asking, member)
+    context.field.revoked.add(member)
+    context.field.removed.add(member)
+    return `${member} is no member after height ${height}`
+  })
+  return { nodes: [member], text: `${member} removed`, end: nothingToEnd }
+}
+
 /** Issues another certificate for the key of a vendor or a client, and returns its file. */
-async function reissue({ field, random }: FaultContext, asking: Asking, name: string): Promise<string> {
+async function reissue({ field, random }: FaultContext, asking: Asking, name: string, days: number): Promise<string> {
   const { kind, folder, certificateFile } = field.actor(name)
   const out = path.join(folder, `new-${random.word()}`)
   const publicKey = toHex(readOwnCertificate(certificateFile).facts.publicKey)
@@ -72,12 +82,13 @@ async function reissue({ field, random }: FaultContext, asking: Asking, name: st
   return certificateIn(out)
 }
 
-export const renew: Begin<'renew'> = async (context, { member }) => {
+export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
   const { field } = context
+  const days = validFor === undefined ? month.days : validFor / 86_400_000
   decide(context, member, 'renewal', async asking => {
     const file = isMember(member)
       ? (await authority.renew(asking, member, { days })).file
-      : await reissue(context, asking, member)
+      : await reissue(context, asking, member, days)
     await field.restart(member, () => fs.copyFileSync(file, field.actor(member).certificateFile))
     return `${member} has another certificate`
   })
@@ -88,7 +99,7 @@ export const renew: Begin<'renew'> = async (context, { member }) => {
 async function replaceKey({ field, random, signal }: FaultContext, asking: Asking, name: string): Promise<void> {
   const { kind, folder } = field.actor(name)
   const out = path.join(folder, `new-${random.word()}`)
-  await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, days })
+  await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, ...month })
   if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
   else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), signal)
   field.revoked.delete(name)
@@ -103,7 +114,7 @@ async function replaceWallet(context: FaultContext, asking: Asking, name: string
   const { purchases, random, signal } = context
   const label = `${name}-${random.word()}`
   const out = folderOf(context, label)
-  await authority.issue(asking, name, { role: 'user', out, days })
+  await authority.issue(asking, name, { role: 'user', out, ...month })
   fs.copyFileSync(path.join(folderOf(context, name), 'config.json'), path.join(out, 'config.json'))
   await insist(() => purchases.addUser(label), signal)
 }

@@ -1,4 +1,4 @@
-// Users who go back to an old copy of their wallet.
+// Users who interrupt their wallet, or go back to an old copy of it.
 
 import * as fs from 'node:fs'
 import { atMost } from '../../../../cli/shared/timers.ts'
@@ -7,7 +7,12 @@ import { Wallet } from '../../../../cli/wallet/wallet.ts'
 import { copyStore } from '../../../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { unlessBug } from '../../../load/shopper.ts'
-import type { Begin } from './fault.ts'
+import { type Begin, nothingToEnd } from './fault.ts'
+
+export const restartWallets: Begin<'restartWallets'> = async ({ purchases: { honest } }) => {
+  await Promise.all(honest.map(user => user.restart()))
+  return { nodes: honest.map(({ name }) => name), text: 'wallets are closed and opened again', end: nothingToEnd }
+}
 
 /**
  * Copies the wallets of honest users. When the fault ends, each copy whose next token is gone by then is asked to pay, and has to refuse. The
