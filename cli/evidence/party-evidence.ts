@@ -40,6 +40,21 @@ const uncharged = (
   payload,
 })
 
+/**
+ * Convicts an auditor of two things that contradict each other, also if it has used another key for each. The earlier
+ * key is blamed then, because a thief may have it.
+ */
+function againstAuditor(
+  claim: Parameters<typeof uncharged>[0],
+  [one, other]: readonly [Certificate, Certificate],
+  payload: VerifiedEvidence['payload'],
+  what: string,
+): VerifiedEvidence {
+  if (isSameParty(one, other)) return uncharged(claim, other, payload, what)
+  const earlier = one.facts.notBefore <= other.facts.notBefore ? one : other
+  return uncharged(claim, earlier, payload, `${what}, with two keys: the earlier one may have been stolen`)
+}
+
 /** Two presentations of one payment; an honest vendor never signs both. */
 export function doubleSelling(verifier: Verifier, claim: ClaimOf<'double_selling'>): VerifiedEvidence {
   const [first, second] = claim.presentations
@@ -96,13 +111,13 @@ export function expiredInQueue(verifier: Verifier, claim: ClaimOf<'expired_in_qu
   const { answer, payload, time } = authorization.statement
   const signer = signerOf(verifier, authorization, 'auditor')
   const { transaction, auditor, verdict, token, proved } = certifiedToken(verifier, proof, payment)
-  if (!isSameParty(signer, auditor())) fail('the authorization and the block are of two auditors')
+  if (signer.name !== auditor().name) fail('the authorization and the block are of two auditors')
   if (payload !== transaction.payload) fail('the authorization is about another payment')
   if (answer !== 'approved' && answer !== 'pending') fail(`the auditor did not take the payment (${answer})`)
   if (verdict.reason !== 'expired') fail(`the token did not expire (${verdict.reason})`)
   if (time > token.group.expiry) fail('the authorization was signed after the token had expired')
   const what = `took token ${serialOf(verifier, token)} at ${isoTime(time)} and let it expire at ${isoTime(token.group.expiry)}`
-  return uncharged(claim, auditor(), payload, `${what}, before its block of ${isoTime(proved.time)}`)
+  return againstAuditor(claim, [signer, auditor()], payload, `${what}, before its block of ${isoTime(proved.time)}`)
 }
 
 /** Returns whether the holder may spend the tokens elsewhere. */
@@ -119,14 +134,19 @@ export function brokenAuthorization(verifier: Verifier, claim: ClaimOf<'broken_a
   const { answer, payload, time } = authorization.statement
   const signer = signerOf(verifier, authorization, 'auditor')
   const { transaction, auditor, proved } = certifiedTransaction(verifier, proof)
-  if (!isSameParty(signer, auditor())) fail('the authorization and the block are of two auditors')
+  if (signer.name !== auditor().name) fail('the authorization and the block are of two auditors')
   if (payload !== transaction.payload) fail('the authorization is about another payment')
   if (!isGivenUp(answer)) fail(`the authorization did not give the payment up (${answer})`)
   const consumed = transaction.tokens.some(({ use }) => use === 'consumed')
   if (time >= proved.time && !consumed)
     fail('the authorization follows the block, which consumed nothing by the payment')
   const ruled = `signed ${answer.replace('_', ' ')} for payment ${short(payload)} at ${isoTime(time)}`
-  return uncharged(claim, auditor(), payload, `${ruled} and put it into a block of ${isoTime(proved.time)}`)
+  return againstAuditor(
+    claim,
+    [signer, auditor()],
+    payload,
+    `${ruled} and put it into a block of ${isoTime(proved.time)}`,
+  )
 }
 
 function contradictoryAuthorizations(
@@ -135,7 +155,7 @@ function contradictoryAuthorizations(
 ): VerifiedEvidence {
   const [first, second] = claim.authorizations
   const [auditor, again] = [signerOf(verifier, first, 'auditor'), signerOf(verifier, second, 'auditor')]
-  if (!isSameParty(auditor, again)) fail('the authorizations are of two auditors')
+  if (auditor.name !== again.name) fail('the authorizations are of two auditors')
   const { payload } = first.statement
   if (second.statement.payload !== payload) fail('the authorizations are about two payments')
   const given = [first.statement.answer, second.statement.answer]
@@ -144,5 +164,5 @@ function contradictoryAuthorizations(
   if (!given.includes('approved') || !given.some(isGivenUp))
     fail(`the authorizations do not contradict each other (${given.join(', ')})`)
   const words = given.map(answer => answer.replace('_', ' ')).join(' and ')
-  return uncharged(claim, auditor, payload, `signed ${words} for payment ${short(payload)}`)
+  return againstAuditor(claim, [again, auditor], payload, `signed ${words} for payment ${short(payload)}`)
 }

@@ -269,6 +269,19 @@ describe('auditors', () => {
     ).toBe('auditor')
   })
 
+  it('do not get away by rejecting a payment with one key and using it with another', async () => {
+    const { genesis } = scene.ledger
+    const { auditor } = scene
+    const next = await identify({ genesis, ledger: scene.ledger } as TestNetwork, 'auditor', 'auditor', keyOf('next'))
+    const payment = scene.pay(scene.issue(1))
+    const authorization = scene.rule(next, payment, 'declined')
+    const claim: Claim = { kind: 'broken_authorization', authorization, proof: scene.decide([payment])(0) }
+    expect(createFinding(claim, [auditor.certificate, next.certificate], genesis).verified).toMatchObject({
+      guilty: { role: 'auditor', name: 'auditor' },
+      statement: expect.stringContaining('with two keys'),
+    })
+  })
+
   it('sign no two final authorizations of one payment', () => {
     const { auditor, otherAuditor } = scene
     const payment = scene.pay(scene.issue(1))
