@@ -124,8 +124,8 @@ export class Wallet {
   }
 
   /**
-   * Orders tokens from the bank and receives them. Throws the bank's refusal. After any other failure, the order
-   * stays open for `recover`.
+   * Orders tokens from the bank and receives them. Throws the bank's refusal. After any other failure, an order
+   * that was sent stays open for `recover`.
    */
   async withdraw(count: number): Promise<Withdrawal> {
     const entry: Withdrawal = {
@@ -137,16 +137,18 @@ export class Wallet {
       publication: undefined,
     }
     await this.book.note(entry)
-    const outcome = await this.#once(entry, () => this.#takeOrder(entry))
+    const outcome = await this.#once(entry, () => this.#takeOrder(entry, true))
     if (outcome.problem) throw outcome.problem
     return outcome.entry
   }
 
-  async #takeOrder(entry: Withdrawal): Promise<Withdrawal> {
+  async #takeOrder(entry: Withdrawal, isNew = false): Promise<Withdrawal> {
     const { order, count } = entry
+    let isUnsent = isNew
     try {
       await this.#news.refresh()
       this.home.members.current('bank', this.home.own.bank, Date.now())
+      isUnsent = false
       const reply = await this.#parties.bank<Record<string, unknown>>('POST', '/withdrawals', { order, count })
       const withdrawn = await this.#news.read(() => checkWithdrawn(reply, this.home, count))
       const { publication, tokens, publishedAt } = withdrawn
@@ -161,7 +163,7 @@ export class Wallet {
       return done
     } catch (error) {
       const { code, fields } = toMupibError(error)
-      if (orderRefusals.has(code) || fields.refunded === true) await this.book.drop(entry)
+      if (isUnsent || orderRefusals.has(code) || fields.refunded === true) await this.book.drop(entry)
       throw error
     }
   }
