@@ -295,7 +295,13 @@ export class Wallet {
     const heard =
       isLast || said === undefined
         ? undefined
-        : await this.#news.read(() => readAuthorization(said, this.home, payment.auditor, digest, toldBy))
+        : await this.#news
+            .read(() => readAuthorization(said, this.home, payment.auditor, digest, toldBy))
+            .catch((error: unknown) => {
+              // the vendor's receipt holds whatever has become of the auditor
+              if (shown === undefined || toMupibError(error).code !== 'certificate_dead') throw error
+              return undefined
+            })
     const given = entry.receipt || shown === undefined ? undefined : statementFromJson('receipt', shown)
     const vendor = given ? this.#parties.signerOf(given, entry.vendor) : entry.vendor
     if (given) checkReceipt(given, network, vendor, digest, item)
