@@ -3,14 +3,16 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
+import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import type { GenesisLimits, GenesisTiming } from '../../proto/genesis.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
 import { openBankHome } from '../bank/home.ts'
 import { bankOperations } from '../bank/operations.ts'
 import { createBankServer } from '../bank/service.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { admit, identify } from './bank.ts'
 import { writeHome } from './homes.ts'
@@ -30,6 +32,11 @@ export async function foundBank(
   return { net, bank: await Bank.open({ home: openBankHome(writeHome(net, 'bank')) }) }
 }
 
+function serverOf(bank: Bank): FastifyInstance {
+  const checks = new CertificateChecks(bank.home.roots)
+  return createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(bank.home), checks })
+}
+
 export class BankWorld {
   readonly net: TestNetwork
   bank: Bank
@@ -45,14 +52,24 @@ export class BankWorld {
   }
 
   protected serveBank(): Promise<string> {
-    const { home } = this.bank
-    const checks = new CertificateChecks(home.roots)
-    const server = createBankServer(this.bank, bankOperations(this.bank, checks), {
-      identity: identityOf(home),
-      checks,
-    })
+    const server = serverOf(this.bank)
     this.#stopServing = () => server.close()
     return this.serve('bank', server)
+  }
+
+  /** Has the authority admit another bank with tokens of the same value, and serves it. */
+  async addBank(name: string): Promise<Bank> {
+    const { certificate } = await identify(this.net, 'bank', name, keyOf(name))
+    admit(this.net, certificate, 1n)
+    const folder = path.join(this.net.dir, name)
+    fs.mkdirSync(folder)
+    fs.copyFileSync(path.join(this.bank.home.dir, 'config.json'), path.join(folder, 'config.json'))
+    writeKeyFile(path.join(folder, 'key.json'), seedOfName(name))
+    fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
+    const bank = await Bank.open({ home: openBankHome(folder) })
+    this.onClose(() => bank.close())
+    await this.serve(name, serverOf(bank))
+    return bank
   }
 
   /** Makes the authority renew the bank's certificate, and restarts the bank with it. */

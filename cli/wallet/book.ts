@@ -1,6 +1,7 @@
 // A wallet's tokens and open entries in memory, on top of its store. An event takes effect here at once, so that no
 // two payments use the same token, and resolves once it is on disk.
 import type { WriteOp } from '../../node/storage/database.ts'
+import type { Digest } from '../../proto/hash.ts'
 import { type Entry, isOpenEntry, type Withdrawal } from './entries.ts'
 import {
   changesOf,
@@ -13,20 +14,26 @@ import {
   type WalletEvent,
 } from './rules.ts'
 import type { WalletStore } from './store.ts'
+import type { WalletHome } from './wallet.ts'
 
 export class WalletBook {
   readonly store: WalletStore
+  /** Certificates under which other banks than the present one have issued some of the tokens. */
+  readonly #otherBanks: ReadonlySet<Digest>
   readonly #tokens: Map<TokenName, OwnToken>
   readonly #open: Map<number, Entry>
   #totals: Totals
   #lastNumber: number
 
   private constructor(
+    { members, own }: WalletHome,
     store: WalletStore,
     tokens: Map<TokenName, OwnToken>,
     open: Map<number, Entry>,
     lastNumber: number,
   ) {
+    const issuers = new Set([...tokens.values()].map(({ group }) => group.bank))
+    this.#otherBanks = new Set([...issuers].filter(issuer => (members.bankOf(issuer)?.name ?? own.bank) !== own.bank))
     this.store = store
     this.#tokens = tokens
     this.#open = open
@@ -34,21 +41,27 @@ export class WalletBook {
     this.#lastNumber = lastNumber
   }
 
-  static async open(store: WalletStore): Promise<WalletBook> {
+  static async open(home: WalletHome, store: WalletStore): Promise<WalletBook> {
     const tokens = new Map((await store.tokens()).map(token => [tokenName(token), token]))
     const open = new Map((await store.openEntries()).map(entry => [entry.number, entry]))
     let lastNumber = 0
     for await (const { number } of store.newest(1)) lastNumber = number
-    return new WalletBook(store, tokens, open, lastNumber)
+    return new WalletBook(home, store, tokens, open, lastNumber)
   }
 
   get tokens(): ReadonlyMap<TokenName, OwnToken> {
     return this.#tokens
   }
 
-  /** Returns the tokens in a state as a new array, including those that are too old to pay with. */
+  /** Returns the tokens of the wallet's present bank. No other bank would take them back, or know them (U8). */
+  get usable(): Iterable<OwnToken> {
+    const all = this.#tokens.values()
+    return this.#otherBanks.size === 0 ? all : [...all].filter(({ group }) => !this.#otherBanks.has(group.bank))
+  }
+
+  /** Returns the usable tokens in a state as a new array, including those that are too old to pay with. */
   tokensIn(kind: TokenState['kind']): OwnToken[] {
-    return [...this.#tokens.values()].filter(({ state }) => state.kind === kind)
+    return [...this.usable].filter(({ state }) => state.kind === kind)
   }
 
   /** Returns whether a token is in the state in which it was read. The wallet goes on while somebody is asked about it. */

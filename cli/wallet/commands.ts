@@ -234,6 +234,7 @@ function addReading(user: Command): void {
             ['unchecked', balance.unchecked],
             ['too old to pay', balance.payByPassed],
             ['expired', balance.expired],
+            ['of other banks', balance.ofOtherBanks || undefined],
             ['open entries', balance.open],
             ['account', account?.balance],
           ]),

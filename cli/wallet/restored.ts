@@ -46,7 +46,8 @@ export async function refuseOldCopy(parties: Counterparties, home: WalletHome, b
 export async function doubtTokens(book: WalletBook): Promise<number> {
   let backedUpAt = 0
   for await (const { time } of book.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
-  const free = book.tokensIn('free')
+  // of every bank, since the wallet may go back to a former one
+  const free = [...book.tokens.values()].filter(({ state }) => state.kind === 'free')
   await book.apply({ type: 'doubt', tokens: free }, [book.store.putRestoration({ restoredAt: Date.now(), backedUpAt })])
   return free.length
 }

@@ -15,7 +15,7 @@ import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateToText } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
 import { serviceNamed } from '../shared/services.ts'
-import { identify } from '../testing/bank.ts'
+import { endAuditor, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, userKey } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld, type ScriptedAuditor } from '../testing/party-world.ts'
 import { openWalletHome, renewHome } from './home.ts'
@@ -60,7 +60,54 @@ const recoverTo = (wallet: Wallet, state: PaymentState): Promise<Outcome> =>
     { timeout: 10_000 },
   )
 
+it('a wallet that names another bank leaves the tokens of the former one alone (U8)', async () => {
+  const { world } = await setUp()
+  const before = await world.wallet('alice', 10)
+  await before.withdraw(3)
+  await before.close()
+  await openAccount(await world.addBank('bank-2'), world.net, 'user', 'alice', 10)
+  const wallet = await world.wallet('alice', 0, { bank: 'bank-2' })
+  await wallet.withdraw(5)
+  await world.till('kiosk', { bank: 'bank-2' })
+  const { entry } = await wallet.pay(newspaper())
+  expect(entry.payment.tokens.map(({ group }) => wallet.home.members.bankOf(group.bank)?.name)).toEqual([
+    'bank-2',
+    'bank-2',
+  ])
+  expect(await wallet.returnTokens()).toMatchObject([{ entry: { refunded: 3 } }])
+  expect(wallet.balance()).toMatchObject({ tokens: 0, ofOtherBanks: 3 })
+  await wallet.close()
+  expect((await world.wallet('alice')).balance()).toMatchObject({ tokens: 3, ofOtherBanks: 0 })
+})
+
+it('a wallet takes the receipt for a payment whose auditor has ended since', async () => {
+  const { world, auditor } = await setUp()
+  const { till } = await world.till('kiosk')
+  const before = await world.wallet('alice', 10)
+  await before.withdraw(2)
+  auditor.script = () => {
+    void before.close()
+    return 'approved'
+  }
+  const { entry } = await before.pay(newspaper())
+  expect([entry.state, (await till.saleStatus(entry.digest, true)).answer]).toEqual(['open', 'delivered'])
+  endAuditor(world.net)
+  await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
+  const { outcomes } = await (await world.wallet('alice')).recover()
+  expect(outcomes).toMatchObject([{ entry: { state: 'delivered' }, problem: undefined }])
+})
+
 describe('withdrawing', () => {
+  it('keeps no order that it has not sent', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    const expired = vi.spyOn(Date, 'now').mockReturnValue(world.bank.home.certificate.facts.notAfter + 1)
+    await expect(wallet.withdraw(4).finally(() => expired.mockRestore())).rejects.toMatchObject({
+      code: 'certificate_dead',
+    })
+    expect(wallet.book.openEntries).toEqual([])
+  })
+
   it('pays from the account, checks what comes, and drops an order that the bank refuses', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)

@@ -108,7 +108,7 @@ export class Wallet {
     try {
       const { bank, auditor } = home.own
       news = await MemberNews.open({ home, database: opened, bank, auditors: [auditor] })
-      return new Wallet(home, await WalletBook.open(store), news)
+      return new Wallet(home, await WalletBook.open(home, store), news)
     } catch (error) {
       return abandon(error, news, store)
     }
@@ -190,7 +190,7 @@ export class Wallet {
     const [vendor] = await Promise.all([this.#parties.offer(purchase.vendor), this.#news.refresh(), this.#checkStore()])
     const { auditor, details, time } = this.#agree(purchase, vendor)
     const { network, key } = this.home
-    const chosen = chooseTokens(this.book.tokens.values(), details.price, this.tokenValue, details.deadline)
+    const chosen = chooseTokens(this.book.usable, details.price, this.tokenValue, details.deadline)
     const tokens = chosen.map(({ group, index, signature }) => ({ group, index, signature }))
     const information = informationDigest(network, details)
     const digest = paymentDigest(network, { auditor, time, information, tokens })
@@ -459,6 +459,7 @@ export class Wallet {
       pledged: this.book.tokensIn('pledged').length,
       returning: this.book.tokensIn('returning').length,
       unchecked: this.book.tokensIn('unchecked').length,
+      ofOtherBanks: this.book.tokens.size - [...this.book.usable].length,
       open: this.book.openEntries.length,
       totals: this.book.totals,
     }
