@@ -129,6 +129,12 @@ export class PurchaseLoad {
     return false
   }
 
+  /** Resolves when no wallet has tokens pledged or on their way, however long after its user has given up. */
+  async whenDecided(): Promise<true> {
+    await Promise.all(this.honest.map(user => user.settle(entry => entry.kind !== 'payment' || entry.state === 'open')))
+    return true
+  }
+
   /** Closes all users. Open payments become `unknown`. */
   async close(): Promise<void> {
     this.#ending.abort()

@@ -159,10 +159,7 @@ const allFinished: Checker = run => {
   // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
   let isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
   let pledged = 0
-  for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens, waited } of eventsOf(
-    run,
-    'payment',
-  )) {
+  for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
     const mayBeLost = at - latencyMs <= healedAt
     if (isLost && mayBeLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
     if (outcome !== 'unknown') continue
@@ -173,7 +170,7 @@ const allFinished: Checker = run => {
     if (reason === noReceipt && revokedIn(run).includes(vendor)) continue
     // A user of the load gives up some time after the deadline, even if everybody is still away or has just come back. A removed
     // auditor does not hear of that, and keeps a long poll open.
-    const pollMs = isRemoved && waited ? waitMsMax : 0
+    const pollMs = isRemoved ? waitMsMax : 0
     if (honest.has(user) && !isLost && at > healedAt + askedAgainMs + pollMs)
       inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)
   }

@@ -3,6 +3,7 @@
 import * as fs from 'node:fs'
 import { openBankHome } from '../../../cli/bank/home.ts'
 import { getJson } from '../../../cli/shared/exchange.ts'
+import { atMost } from '../../../cli/shared/timers.ts'
 import { pauses } from '../../../cli/vendor/retries.ts'
 import { codeOf } from '../../../node/faults.ts'
 import type { Market } from '../../load/market.ts'
@@ -63,6 +64,8 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
   }
   if (!isIdle) leave(['some payments stay open', ...purchases.honest.flatMap(user => user.unfinished())].join('; '))
   if (isIdle) for (const till of await tillsWithOpenSales(run)) leave(`${till} has open sales`)
+  if (run.field.removed.size > 0 && !(await atMost(drainLimitMs, purchases.whenDecided())))
+    leave('payments through a removed auditor stay open')
   if (channels) {
     progress('channels come to their ends')
     if (!(await channels.drain())) leave('some channels stay open')
