@@ -11,7 +11,7 @@ import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
-import { endAuditor, identify, openAccount } from '../testing/bank.ts'
+import { endMember, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, userKey } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
@@ -98,7 +98,7 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   const forged = { ...first!.transfer!, signature: new Uint8Array(64) }
   await till.store.putStatus(first!.digest, { ...first!, transfer: forged })
 
-  endAuditor(world.net)
+  endMember(world.net, 'auditor')
   await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
   // nor is a refusal of the vendor itself the last word
   const refusal = new MupibError('no_account', 'not opened again yet')

@@ -32,7 +32,9 @@ export async function tokenStates(
 ): Promise<Record<string, TokenKnown>> {
   const places = serials.map(serial => ({ serial, ...parseSerial(serial) }))
   const shares = new Map<number, Issued['shares'] | undefined>()
-  for (const { serial, publication, index } of places) {
+  const { members, name } = context.home
+  for (const { serial, bank, publication, index } of places) {
+    if (bank !== name && members.find('bank', bank)) throw notIssued(serial)
     if (!shares.has(publication)) {
       // a publication may take ten milliseconds to read, and a holder may name thousands
       await setImmediate()

@@ -31,10 +31,12 @@ export async function identify(
   return { network: net.ledger.network, key, certificate, roots }
 }
 
-/** Makes the ledger end the membership of the auditor in genesis, by the authority's first record. */
-export function endAuditor({ ledger, genesis }: TestNetwork): void {
-  const { name, role, certificate, tokenValue } = genesis.members.find(member => member.role === 'auditor')!
-  const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest }
+/** Makes the ledger end the membership of the first bank or auditor in genesis. */
+export function endMember({ ledger, genesis }: TestNetwork, role: 'bank' | 'auditor'): void {
+  const { name, certificate, tokenValue } = genesis.members.find(member => member.role === role)!
+  const signer = genesis.authority.fingerprint
+  const { number, digest: previous } = ledger.head('membership', signer, undefined)
+  const heading = { network: ledger.network, signer, number: number + 1, previous }
   const end = { kind: 'membership', action: 'end', ...heading, name, role, certificate, tokenValue } as const
   ledger.take(signRecord(end, keyOf('authority')).bytes)
 }

@@ -1,6 +1,7 @@
 // A wallet's tokens and open entries in memory, on top of its store. An event takes effect here at once, so that no
 // two payments use the same token, and resolves once it is on disk.
 import type { WriteOp } from '../../node/storage/database.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Entry, isOpenEntry, type Withdrawal } from './entries.ts'
 import {
@@ -20,18 +21,21 @@ export class WalletBook {
   readonly store: WalletStore
   /** Certificates under which other banks than the present one have issued some of the tokens. */
   readonly #otherBanks: ReadonlySet<Digest>
+  readonly #home: WalletHome
   readonly #tokens: Map<TokenName, OwnToken>
   readonly #open: Map<number, Entry>
   #totals: Totals
   #lastNumber: number
 
   private constructor(
-    { members, own }: WalletHome,
+    home: WalletHome,
     store: WalletStore,
     tokens: Map<TokenName, OwnToken>,
     open: Map<number, Entry>,
     lastNumber: number,
   ) {
+    this.#home = home
+    const { members, own } = home
     const issuers = new Set([...tokens.values()].map(({ group }) => group.bank))
     this.#otherBanks = new Set([...issuers].filter(issuer => (members.bankOf(issuer)?.name ?? own.bank) !== own.bank))
     this.store = store
@@ -57,6 +61,26 @@ export class WalletBook {
   get usable(): Iterable<OwnToken> {
     const all = this.#tokens.values()
     return this.#otherBanks.size === 0 ? all : [...all].filter(({ group }) => !this.#otherBanks.has(group.bank))
+  }
+
+  /** Returns the name of the bank that an entry's tokens are from. */
+  bankOf(entry: Entry): string {
+    const { members, own } = this.#home
+    const name = entry.kind === 'withdrawal' ? entry.bank : members.bankOf(entry.payment.tokens[0]!.group.bank)?.name
+    return name ?? own.bank
+  }
+
+  /** Throws `bad_config` if an entry belongs to a former bank, since the present one would misunderstand it (U8). */
+  checkBank(entry: Entry): void {
+    const bank = this.bankOf(entry)
+    if (bank === this.#home.own.bank) return
+    throw new MupibError(
+      'bad_config',
+      `this ${entry.kind} is with ${bank}, and the wallet names ${this.#home.own.bank}`,
+      {
+        hint: `name ${bank} in config.json until mupib user recover has finished it`,
+      },
+    )
   }
 
   /** Returns the usable tokens in a state as a new array, including those that are too old to pay with. */

@@ -27,6 +27,8 @@ interface Heading {
 /** Ordered tokens; `publication` is there once they have arrived. */
 export interface Withdrawal extends Heading {
   readonly kind: 'withdrawal'
+  /** Name of the bank that it is for; earlier versions did not store that. */
+  readonly bank: string | undefined
   /** 16 random bytes in hex. The bank accepts each order once. */
   readonly order: string
   readonly count: number
@@ -81,7 +83,7 @@ export function entryToJson(entry: Entry): Record<string, unknown> {
   const heading = { kind, number, time: isoTime(time) }
   switch (entry.kind) {
     case 'withdrawal':
-      return { ...heading, order: entry.order, count: entry.count, publication: entry.publication }
+      return { ...heading, bank: entry.bank, order: entry.order, count: entry.count, publication: entry.publication }
     case 'payment': {
       const { digest, vendor, payment, state, authorization, receipt } = entry
       return {
@@ -113,7 +115,8 @@ export function entryFromJson(value: unknown, network: Digest, code: ErrorCode):
     case 'withdrawal': {
       const order = fields.hex('order', 16)
       const wanted = fields.integer('count', 1, Number.MAX_SAFE_INTEGER)
-      return { kind, ...heading, order, count: wanted, publication: count('publication') }
+      const bank = fields.has('bank') ? fields.text('bank') : undefined
+      return { kind, ...heading, bank, order, count: wanted, publication: count('publication') }
     }
     case 'payment': {
       const vendor = fields.object('vendor')

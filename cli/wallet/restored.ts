@@ -124,14 +124,18 @@ export async function findOrders(
     // whoever saw an order that the bank refused can send it again, so that one says nothing about the store
     const wasRefused = namedAt > 0 && book.store.wasRefused(order)
     const isForgotten = (entry: Entry): entry is Withdrawal =>
-      entry.kind === 'withdrawal' && entry.count === count && !listed.has(entry.order)
+      entry.kind === 'withdrawal' &&
+      book.bankOf(entry) === own.bank &&
+      entry.count === count &&
+      !listed.has(entry.order)
     const forgotten = isRecovered ? book.openEntries.find(isForgotten) : undefined
     // the name of a recovered order no longer tells when it was made
     const isNewer = isRecovered ? !forgotten : namedAt > (book.store.restoration()?.restoredAt ?? 0)
     if (isNewer && !wasRefused) await doubtTokens(book)
     const time = wasRefused ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
     if (time === undefined) continue
-    const found = { kind: 'withdrawal', number: book.nextNumber(), time, order, count, publication: undefined } as const
+    const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank: own.bank } as const
+    const found = { ...heading, order, count, publication: undefined }
     await (forgotten ? book.drop(forgotten, found) : book.note(found))
   }
 }

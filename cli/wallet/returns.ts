@@ -81,7 +81,7 @@ async function usedOf<T extends LooseToken>(
 /**
  * Ends a payment whose auditor has ended without a final answer: nobody can use it any more. Signs its tokens back to
  * the bank, because spending them elsewhere would be charged if the auditor had used them. If the bank has paid for
- * them, they are spent. Throws what asking the bank throws.
+ * all of them, they are spent. Throws what asking the bank throws, and `bad_config`.
  */
 export async function endPayment(
   home: WalletHome,
@@ -90,7 +90,8 @@ export async function endPayment(
   entry: PaymentEntry,
 ): Promise<PaymentEntry> {
   const { digest, payment } = entry
-  if ((await usedOf(home, parties, payment.tokens)).size > 0) {
+  book.checkBank(entry)
+  if ((await usedOf(home, parties, payment.tokens)).size === payment.tokens.length) {
     const claim: PaymentEntry = { ...entry, state: 'claim' }
     await book.note(claim, { type: 'spend', to: digest, tokens: payment.tokens })
     return claim
@@ -115,7 +116,7 @@ async function sendReturn(parties: Counterparties, { payment }: ReturnEntry): Pr
   return refunded
 }
 
-/** Sends a return and stores its result. Throws what asking the bank throws. */
+/** Sends a return and stores its result. Throws what asking the bank throws, and `bad_config`. */
 export async function finishReturn(
   home: WalletHome,
   parties: Counterparties,
@@ -123,6 +124,7 @@ export async function finishReturn(
   entry: ReturnEntry,
 ): Promise<ReturnEntry> {
   const { digest, payment } = entry
+  book.checkBank(entry)
   let refunded: number
   try {
     refunded = await sendReturn(parties, entry)

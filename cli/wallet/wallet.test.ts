@@ -9,13 +9,14 @@ import { MupibError } from '../../proto/errors.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { groupDigest, signToken } from '../../proto/token.ts'
+import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateToText } from '../shared/identity.ts'
+import { paymentDigest, returnTo } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { serviceNamed } from '../shared/services.ts'
-import { endAuditor, identify, openAccount } from '../testing/bank.ts'
+import { endMember, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, userKey } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld, type ScriptedAuditor } from '../testing/party-world.ts'
 import { openWalletHome, renewHome } from './home.ts'
@@ -91,10 +92,31 @@ it('a wallet takes the receipt for a payment whose auditor has ended since', asy
   }
   const { entry } = await before.pay(newspaper())
   expect([entry.state, (await till.saleStatus(entry.digest, true)).answer]).toEqual(['open', 'delivered'])
-  endAuditor(world.net)
+  endMember(world.net, 'auditor')
   await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
   const { outcomes } = await (await world.wallet('alice')).recover()
   expect(outcomes).toMatchObject([{ entry: { state: 'delivered' }, problem: undefined }])
+})
+
+it('a wallet gives back what is unused of a payment whose auditor has ended (U4)', async () => {
+  const { world, auditor } = await setUp()
+  const till = await world.till('kiosk')
+  const before = await world.wallet('alice', 3)
+  await before.withdraw(3)
+  auditor.script = () => 'silent'
+  const { entry } = await before.pay({ ...newspaper('kiosk', 3n), deadlineMs: 300 })
+  await Promise.all([till.stop(), before.close()])
+  // as a later copy of the wallet may have done
+  const given = { ...returnTo('bank', Date.now()), tokens: entry.payment.tokens.slice(0, 1) }
+  await world.bank.takeBack({
+    ...given,
+    signature: signPayload(paymentDigest(before.home.network, given), userKey('alice')),
+  })
+  endMember(world.net, 'auditor')
+  await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
+  const wallet = await world.wallet('alice')
+  await wallet.recover()
+  expect(world.moneyOf(wallet)).toBe(3n)
 })
 
 describe('withdrawing', () => {

@@ -132,6 +132,7 @@ export class Wallet {
       kind: 'withdrawal',
       number: this.book.nextNumber(),
       time: Date.now(),
+      bank: this.home.own.bank,
       order: orderName(Date.now(), this.home.seed),
       count,
       publication: undefined,
@@ -144,6 +145,7 @@ export class Wallet {
 
   async #takeOrder(entry: Withdrawal, isNew = false): Promise<Withdrawal> {
     const { order, count } = entry
+    this.book.checkBank(entry)
     let isUnsent = isNew
     try {
       await this.#news.refresh()
