@@ -21,6 +21,8 @@ export interface SettledRow {
   readonly vendorName: string
   readonly worth: string
   readonly transfer: string
+  /** The bank that was told to pay it, if any. */
+  readonly bank: string | undefined
   readonly state: 'none' | 'open' | 'paid'
 }
 
@@ -148,6 +150,7 @@ async function auditSettlements(auditor: Auditor): Promise<{ check: Check; settl
       vendorName,
       worth: worth.toString(),
       transfer: amount.toString(),
+      bank: transfer?.statement.bank,
       state,
     })
   }

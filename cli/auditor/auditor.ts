@@ -171,7 +171,7 @@ export class Auditor {
   async flush(user?: string): Promise<number> {
     const { queues, outbox } = this.#parts
     const flushed = await queues.flush(user)
-    const settled = outbox.askBank().then(() => outbox.settled())
+    const settled = outbox.askBanks().then(() => outbox.settled())
     await atMost(bankLimitMs, settled)
     return flushed
   }
@@ -215,7 +215,7 @@ async function openOnLedger(context: Context, client: LedgerClient): Promise<Omi
   const { home } = context
   const checks = new CertificateChecks(home.roots, home.members)
   const book = await TrustBook.open(context, client)
-  const banks = new BankExposure(home.own.bankLimits, home.members)
+  const banks = new BankExposure(home.own.bank, home.own.bankLimits, home.members)
   for await (const { bank, amount } of context.money.bankLosses()) banks.add(bank, amount)
   const outbox = await Outbox.open(context, checks, banks)
   const settling = new Settling(context, outbox, banks, await context.money.vendorTotals())

@@ -50,11 +50,14 @@ export interface BankRisk {
  * its tokens, which it never pays. Tokens of a bank without a limit, or whose membership has ended, are not accepted.
  */
 export class BankExposure {
+  readonly #own: string
   readonly #limits: ReadonlyMap<string, bigint>
   readonly #members: Members
   readonly #atRisk = new Map<string, bigint>()
 
-  constructor(limits: ReadonlyMap<string, bigint>, members: Members) {
+  /** `own` is the bank that pays the auditor's vendors. Without it, nothing is accepted. */
+  constructor(own: string, limits: ReadonlyMap<string, bigint>, members: Members) {
+    this.#own = own
     this.#limits = limits
     this.#members = members
   }
@@ -71,7 +74,8 @@ export class BankExposure {
   }
 
   of(bank: string): BankRisk {
-    const limit = this.#members.find('bank', bank)?.hasEnded ? undefined : this.#limits.get(bank)
+    const hasEnded = (name: string): boolean => this.#members.find('bank', name)?.hasEnded === true
+    const limit = hasEnded(bank) || hasEnded(this.#own) ? undefined : this.#limits.get(bank)
     return { bank, atRisk: this.#atRisk.get(bank) ?? 0n, limit: limit ?? 0n }
   }
 

@@ -288,7 +288,7 @@ describe('money', () => {
     await world.buy(auditor, user, user.tokens)
     await auditor.outbox.settled()
     await world.restartBank(store => fs.cpSync(store, `${store}.copy`, { recursive: true }))
-    await auditor.outbox.askBank()
+    await auditor.outbox.askBanks()
     await auditor.outbox.settled()
     const now = Date.now.bind(Date)
     vi.spyOn(Date, 'now').mockImplementation(() => now() + 240_000)
@@ -323,7 +323,7 @@ describe('money', () => {
       balance: 0n,
       startedAt: ++startedAt,
     }))
-    await auditor.outbox.askBank()
+    await auditor.outbox.askBanks()
     await vi.waitFor(() => expect(told.mock.calls.length).toBeGreaterThan(3), { timeout: 20_000 })
     expect([auditor.outbox.openTransfers().length, auditor.outbox.openRedemptions().length]).toEqual([1, 1])
   })

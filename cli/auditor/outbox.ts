@@ -129,13 +129,17 @@ export class Outbox implements Sender {
   }
 
   /**
-   * Contacts the own bank, so that if it was restored from a copy, it gets what the copy lacks even if nobody pays
-   * now.
+   * Contacts the own bank and all whose tokens are accepted, so that one that was restored from a copy gets what the
+   * copy lacks even if nobody pays now.
    */
-  async askBank(): Promise<void> {
-    const { servicesFile, own } = this.#context.home
+  async askBanks(): Promise<void> {
+    const { bank, bankLimits } = this.#context.home.own
+    await Promise.all([...new Set([bank, ...bankLimits.keys()])].map(name => this.#askBank(name)))
+  }
+
+  async #askBank(name: string): Promise<void> {
     try {
-      await this.#transfer(serviceNamed(servicesFile, own.bank, 'bank'), [])
+      await this.#transfer(serviceNamed(this.#context.home.servicesFile, name, 'bank'), [])
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
     }

@@ -64,7 +64,7 @@ function compare(ours: ReadonlyMap<string, string>, theirs: ReadonlyMap<string, 
 function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
   const own = new Set(audit.auditor.keys)
   const openTransfers = new Set(audit.settlements.filter(({ state }) => state === 'open').map(({ payload }) => payload))
-  const paid = audit.settlements.filter(({ state }) => state === 'paid')
+  const paid = audit.settlements.filter(row => row.state === 'paid' && row.bank === bank)
   // a transfer that the bank has carried out, but whose reply has not arrived, still counts as in flight here
   const transfers = books.transfers.filter(({ auditor, payload }) => own.has(auditor) && !openTransfers.has(payload))
   const ofBank = audit.redemptions.filter(row => row.bank === bank)
@@ -169,7 +169,10 @@ export async function reconcile(output: Output, audit: Audit): Promise<Reconcile
   const unchecked: { check: string; reason: string }[] = []
   const own = await ownBank(output)
   const { bank: settlesWith } = openAuditorHome(output.dir).own
-  for (const bank of new Set([settlesWith, ...audit.redemptions.map(row => row.bank)]))
+  for (const bank of new Set([
+    settlesWith,
+    ...[...audit.settlements, ...audit.redemptions].flatMap(row => row.bank ?? []),
+  ]))
     try {
       const books = bank === own?.name ? own.books : await remoteBooks(output, audit, bank)
       checks.push(...bankChecks(audit, bank, books))
