@@ -165,6 +165,11 @@ export class ChannelClient {
     const stored = store.channel(channel)
     if (!stored) throw new MupibError('not_found', 'this channel is not stored here')
     const { terms } = stored
+    // a claim that another key has signed would be stored, and take the place of a good one
+    if (!bytesEqual(terms.client, key.publicKey))
+      throw new MupibError('bad_key', 'this channel belongs to a former key', {
+        hint: 'its money comes back at its expiry',
+      })
     const { lockSeed, top } = decodeOwn(stored.own)
     const chain = new PaywordChain(terms.nonce, top, terms.paymentsMax)
     const context: ClientContext = {

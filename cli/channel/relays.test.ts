@@ -26,8 +26,8 @@ it('lets no relay keep a vendor busy with news', async () => {
     return {} as CertifiedStatus
   })
 
-  await expect(ledger.news(ledger.relays[1]!, 0)).rejects.toMatchObject({ code: 'too_large' })
+  await expect(ledger.news({ name: 'auditor', role: 'auditor' }, 0)).rejects.toMatchObject({ code: 'too_large' })
   count = 2
-  await ledger.news(ledger.relays[1]!, 0)
+  await ledger.news({ name: 'auditor', role: 'auditor' }, 0)
   expect(work.slice(0, 3)).toEqual(['proof', 'other', 'proof'])
 })

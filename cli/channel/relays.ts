@@ -68,7 +68,7 @@ const isDecided = ({ state }: ChannelStatus, { form }: ChannelClaim): boolean =>
 export class ChannelLedger {
   readonly #home: PartyHome
   readonly #bank: Relay
-  readonly #relays: readonly Relay[]
+  readonly #auditors: readonly Relay[]
   readonly #checks: CertificateChecks
   readonly #keys: readonly Uint8Array[]
   readonly #ending: AbortSignal
@@ -77,15 +77,20 @@ export class ChannelLedger {
   constructor(home: PartyHome, bank: string, auditors: readonly string[], ending: AbortSignal) {
     this.#home = home
     this.#bank = { name: bank, role: 'bank' }
-    this.#relays = [this.#bank, ...auditors.map(name => ({ name, role: 'auditor' }) as const)]
+    this.#auditors = auditors.map(name => ({ name, role: 'auditor' }))
     this.#checks = new CertificateChecks(home.roots, home.members)
     this.#keys = validatorKeys(home.genesis)
     this.#ending = ending
   }
 
-  /** Returns the relays, the bank first. */
-  get relays(): readonly Relay[] {
-    return this.#relays
+  /** Returns the bank that holds a channel's money. The party may have moved to another one since. */
+  bankOf({ bank }: ChannelTerms): Relay {
+    return { name: this.#home.members.bankOf(bank)?.name ?? this.#bank.name, role: 'bank' }
+  }
+
+  /** Returns the relays for a channel, its bank first. */
+  relaysOf(terms: ChannelTerms): readonly Relay[] {
+    return [this.bankOf(terms), ...this.#auditors]
   }
 
   async #call<T>(
@@ -131,12 +136,12 @@ export class ChannelLedger {
       client: toHex(signatures.client),
       vendor: toHex(signatures.vendor),
     }
-    const reply = await this.#call<ChannelReply>(this.#bank, 'POST', '/channels', body)
+    const reply = await this.#call<ChannelReply>(this.bankOf(terms), 'POST', '/channels', body)
     return this.#readOf(channel, reply.answers?.open)
   }
 
   /** Returns the newest status that a relay knows. Throws `not_found`, `unreachable`. */
-  async status(channel: Digest, relay = this.#bank, signal = this.#ending): Promise<CertifiedStatus> {
+  async status(channel: Digest, relay: Relay, signal = this.#ending): Promise<CertifiedStatus> {
     const { answers } = await this.#call<ChannelReply>(relay, 'GET', `/channels/${channel}`, undefined, signal)
     const newest = channelStates.findLast(state => answers?.[state] !== undefined)
     if (newest === undefined) throw new MupibError('undecided', `channel ${channel} is not on the ledger yet`)
@@ -164,7 +169,7 @@ export class ChannelLedger {
         throw error
       }
     }
-    const asks = this.#relays.map(relay => (signal: AbortSignal) => carriedBy(relay, signal))
+    const asks = this.relaysOf(terms).map(relay => (signal: AbortSignal) => carriedBy(relay, signal))
     try {
       return await firstAnswer(asks, windowPartMs(terms.windowMs, claimPatienceMs), this.#ending)
     } catch (error) {
@@ -201,7 +206,7 @@ export class ChannelLedger {
   /** Reports evidence against the client of a channel. Throws `bad_proof`. */
   async report(terms: ChannelTerms, misconduct: Misconduct): Promise<void> {
     const material = toHex(encodeMisconduct(misconduct))
-    await this.#call(this.#bank, 'POST', '/misconduct', {
+    await this.#call(this.bankOf(terms), 'POST', '/misconduct', {
       kind: misconduct.kind,
       terms: toHex(encodeTerms(terms)),
       material,

@@ -222,19 +222,19 @@ export class WalletChannels {
 
   /** Asks the bank for a channel's status, and stores it. Throws `unreachable`, `undecided`. */
   async ask(channel: Digest): Promise<ChannelStatus> {
-    const certified = await this.ledger.status(channel)
+    const certified = await this.ledger.status(channel, this.ledger.bankOf(this.terms(channel)))
     await this.learn(certified)
     return certified.status
   }
 
   /** Waits until the ledger has settled a channel. Throws `stopped`, `unreachable`. */
   async settled(channel: Digest): Promise<ChannelStatus> {
-    const [bank] = this.ledger.relays
-    let height = this.store.toldHeight(bank!.name)
+    const bank = this.ledger.bankOf(this.terms(channel))
+    let height = this.store.toldHeight(bank.name)
     for (;;) {
       const status = await this.ask(channel)
       if (status.state === 'settled') return status
-      height = (await this.ledger.news(bank!, height)).height
+      height = (await this.ledger.news(bank, height)).height
     }
   }
 
