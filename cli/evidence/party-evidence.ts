@@ -42,7 +42,7 @@ const uncharged = (
 
 /**
  * Convicts an auditor of two things that contradict each other, also if it has used another key for each. The earlier
- * key is blamed then, because a thief may have it.
+ * key is named then, because a thief is more likely to have that.
  */
 function againstAuditor(
   claim: Parameters<typeof uncharged>[0],
@@ -52,7 +52,7 @@ function againstAuditor(
 ): VerifiedEvidence {
   if (isSameParty(one, other)) return uncharged(claim, other, payload, what)
   const earlier = one.facts.notBefore <= other.facts.notBefore ? one : other
-  return uncharged(claim, earlier, payload, `${what}, with two keys: the earlier one may have been stolen`)
+  return uncharged(claim, earlier, payload, `${what}, with two keys, one of which may have been stolen`)
 }
 
 /** Two presentations of one payment; an honest vendor never signs both. */
