@@ -1,0 +1,194 @@
+// Networks with two banks, between which parties move while something is still open.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { seedOfName } from '../node/testing/client.ts'
+import { toHex } from '../proto/bytes.ts'
+import { certificateToPem } from '../proto/certificates.ts'
+import { keyOf } from '../proto/testing/fixtures.ts'
+import { auditBooks } from './auditor/audit.ts'
+import type { Auditor } from './auditor/auditor.ts'
+import { reconcile } from './auditor/reconcile.ts'
+import type { Bank } from './bank/bank.ts'
+import { closeChannel, openChannel, payChannel } from './channel/operations.ts'
+import type { PartyHome } from './shared/actor-home.ts'
+import { writeKeyFile } from './shared/files.ts'
+import type { Output } from './shared/output.ts'
+import { endMember, identify, openAccount } from './testing/bank.ts'
+import { keepCopy, restoreCopy, userKey, writeHome } from './testing/homes.ts'
+import { PartyWorld, writePartyHome } from './testing/party-world.ts'
+import type { Wallet } from './wallet/wallet.ts'
+
+let world: PartyWorld
+let second: Bank
+
+beforeEach(async () => {
+  world = await PartyWorld.start([], { idleMs: 100 })
+  second = await world.addBank('bank-2')
+  for (const bank of [world.bank, second]) {
+    await openAccount(bank, world.net, 'user', 'alice', 1_000)
+    await openAccount(bank, world.net, 'vendor', 'kiosk')
+  }
+})
+afterEach(() => world.close())
+
+const item = (price: bigint) => ({ vendor: 'kiosk', item: 'newspaper', price })
+
+const money = (bank: Bank, name: string): bigint =>
+  bank.account(toHex((name === 'auditor' ? keyOf(name) : userKey(name)).publicKey)).balance
+
+async function moved(wallet: Wallet, bank: string): Promise<Wallet> {
+  await wallet.close()
+  return world.wallet('alice', 0, { bank })
+}
+
+async function ended(role: 'bank' | 'auditor', ...hearers: readonly { readonly home: PartyHome }[]): Promise<void> {
+  endMember(world.net, role)
+  for (const { home } of hearers)
+    await vi.waitFor(() => expect(home.members.named(role, role).hasEnded).toBe(true), 10_000)
+}
+
+/** Starts an auditor that accepts the tokens of both banks, and pays its vendors at one. */
+async function auditorAt(bank: string): Promise<Auditor> {
+  await world.auditor(100)
+  await openAccount(second, world.net, 'auditor', 'auditor', 1_000, keyOf('auditor'))
+  const own = { bank, services: '../services.json', trust: { w0: 100 }, limits: { banks: { 'bank-2': '100000' } } }
+  return world.restartAuditor(() => writeHome(world.net, 'auditor', own))
+}
+
+function letTimePass(): void {
+  const idle = setInterval(() => world.net.ledger.passTo(Date.now()), 50)
+  onTestFinished(() => clearInterval(idle))
+}
+
+describe('a wallet that names another bank (U8)', () => {
+  it('leaves an open order to the former one', async () => {
+    await world.scriptedAuditor()
+    let wallet = await world.wallet('alice')
+    vi.spyOn(wallet.book.store, 'putGroup').mockImplementation(() => {
+      throw new Error('killed')
+    })
+    await expect(wallet.withdraw(6)).rejects.toThrow('killed')
+    wallet = await moved(wallet, 'bank-2')
+    expect((await wallet.recover()).outcomes).toMatchObject([{ problem: { code: 'bad_config' } }])
+    wallet = await moved(wallet, 'bank')
+    await wallet.recover()
+    expect([money(world.bank, 'alice'), money(second, 'alice'), wallet.balance().tokens]).toEqual([994n, 1_000n, 6])
+  })
+
+  it('gives the tokens of a payment whose auditor has ended back to the former one', async () => {
+    const auditor = await world.scriptedAuditor()
+    const till = await world.till('kiosk')
+    let wallet = await world.wallet('alice')
+    await wallet.withdraw(4)
+    auditor.script = () => 'silent'
+    expect((await wallet.pay({ ...item(4n), deadlineMs: 300 })).entry.state).toBe('open')
+    await till.stop()
+    await ended('auditor', world.bank, second)
+    wallet = await moved(wallet, 'bank-2')
+    // these have the same numbers
+    await wallet.withdraw(4)
+    await expect(second.tokenStates(wallet.home.key.publicKey, ['bank-1-0'])).rejects.toMatchObject({
+      code: 'not_found',
+    })
+    expect((await wallet.recover()).outcomes).toMatchObject([{ problem: { code: 'bad_config' } }])
+    await (await moved(wallet, 'bank')).recover()
+    expect(money(world.bank, 'alice')).toBe(1_000n)
+  })
+})
+
+describe('an auditor that accepts both banks', () => {
+  it('has books that agree with theirs', async () => {
+    const auditor = await auditorAt('bank')
+    const till = await world.till('kiosk')
+    let wallet = await world.wallet('alice')
+    for (const bank of ['bank', 'bank-2']) {
+      wallet = await moved(wallet, bank)
+      await wallet.withdraw(10)
+      await wallet.pay(item(10n))
+    }
+    await auditor.flush()
+    await till.stop()
+    const { holds, checks } = await reconcile({ dir: auditor.home.dir } as Output, await auditBooks(auditor))
+    expect([holds, checks.filter(check => !check.holds)]).toEqual([true, []])
+  })
+
+  it('takes no payment once its own has ended, because it could not pay the vendor', async () => {
+    const auditor = await auditorAt('bank')
+    await world.till('kiosk', { bank: 'bank-2' })
+    const wallet = await world.wallet('alice', 0, { bank: 'bank-2' })
+    await wallet.withdraw(5)
+    await ended('bank', auditor)
+    expect((await wallet.pay(item(5n))).entry.authorization?.statement.reason).toBe('bank_limit')
+  })
+
+  it('repeats its redemptions at the other one, if that has an old store', async () => {
+    const auditor = await auditorAt('bank-2')
+    await world.till('kiosk', { bank: 'bank-2' })
+    const wallet = await world.wallet('alice')
+    await wallet.withdraw(50)
+    await world.restartBank(keepCopy)
+    await wallet.pay(item(50n))
+    await auditor.flush()
+    letTimePass()
+    await world.restartBank(restoreCopy, true)
+    await auditor.flush()
+    expect(money(world.bank, 'auditor')).toBe(10_050n)
+  })
+})
+
+describe('a channel', () => {
+  const channels = { unit: '2', windowMs: 1_000 }
+
+  async function paidChannel() {
+    await auditorAt('bank')
+    const till = await world.till('kiosk', { channels })
+    const whose = { dir: await writePartyHome(world.net, 'user', 'alice', { auditor: 'auditor' }), user: undefined }
+    const terms = { vendor: 'kiosk', payments: 100, suite: 'schnorr', expiresInMs: 3_600_000 } as const
+    const { channel } = await openChannel(whose, terms)
+    const units = { count: 10, rate: undefined, seconds: undefined, ahead: 1, out: undefined }
+    const pay = () => payChannel(whose, channel, units, () => {})
+    await pay()
+    return { till, whose, channel, pay }
+  }
+
+  it('is ended by its till when its bank has ended', async () => {
+    const { till, channel } = await paidChannel()
+    await ended('bank', till.till)
+    await vi.waitFor(async () => expect((await till.channels!.show(channel)).state).toBe('settled'), 10_000)
+  })
+
+  it('is closed at its own bank by a client that has moved', async () => {
+    const { whose, channel } = await paidChannel()
+    await writePartyHome(world.net, 'user', 'alice', { auditor: 'auditor', bank: 'bank-2' })
+    letTimePass()
+    expect(await closeChannel(whose, channel, { alone: true, wait: true })).toMatchObject({ state: 'settled' })
+  })
+
+  it('is claimed at its own bank by a till that has moved, while the auditor is down', async () => {
+    const { till, channel } = await paidChannel()
+    await till.stop()
+    world.address('auditor', 'http://127.0.0.1:1')
+    await (await world.till('kiosk', { channels, bank: 'bank-2' })).channels!.end(channel)
+    await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(20n), 10_000)
+  })
+
+  it('is refused at once by a till with a new key', async () => {
+    const { till, pay } = await paidChannel()
+    await world.withNewKey(till)
+    await expect(pay()).rejects.toMatchObject({ code: 'refused' })
+  })
+
+  it('is not spoiled by a client with a new key', async () => {
+    const { whose, channel } = await paidChannel()
+    const { certificate } = await identify(world.net, 'user', 'alice', keyOf('new'), [
+      toHex(userKey('alice').publicKey),
+    ])
+    writeKeyFile(path.join(whose.dir, 'key.json'), seedOfName('new'))
+    fs.writeFileSync(path.join(whose.dir, 'certificate.pem'), certificateToPem(certificate))
+    const close = () => closeChannel(whose, channel, { alone: true, wait: false })
+    await expect(close()).rejects.toMatchObject({ code: 'bad_key' })
+    await writePartyHome(world.net, 'user', 'alice', { auditor: 'auditor' })
+    expect((await close()).state).not.toBe('open')
+  })
+})
