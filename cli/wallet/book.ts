@@ -19,8 +19,8 @@ import type { WalletHome } from './wallet.ts'
 
 export class WalletBook {
   readonly store: WalletStore
-  /** Certificates under which other banks than the present one have issued some of the tokens. */
-  readonly #otherBanks: ReadonlySet<Digest>
+  /** Certificates under which the stored tokens were issued. Those that come later are from the present bank. */
+  readonly #issuers: ReadonlySet<Digest>
   readonly #home: WalletHome
   readonly #tokens: Map<TokenName, OwnToken>
   readonly #open: Map<number, Entry>
@@ -35,9 +35,7 @@ export class WalletBook {
     lastNumber: number,
   ) {
     this.#home = home
-    const { members, own } = home
-    const issuers = new Set([...tokens.values()].map(({ group }) => group.bank))
-    this.#otherBanks = new Set([...issuers].filter(issuer => (members.bankOf(issuer)?.name ?? own.bank) !== own.bank))
+    this.#issuers = new Set([...tokens.values()].map(({ group }) => group.bank))
     this.store = store
     this.#tokens = tokens
     this.#open = open
@@ -60,7 +58,9 @@ export class WalletBook {
   /** Returns the tokens of the wallet's present bank. No other bank would take them back, or know them (U8). */
   get usable(): Iterable<OwnToken> {
     const all = this.#tokens.values()
-    return this.#otherBanks.size === 0 ? all : [...all].filter(({ group }) => !this.#otherBanks.has(group.bank))
+    const { members, own } = this.#home
+    const others = [...this.#issuers].filter(issuer => members.bankOf(issuer)?.name !== own.bank)
+    return others.length === 0 ? all : [...all].filter(({ group }) => !others.includes(group.bank))
   }
 
   /** Returns the name of the bank that an entry's tokens are from. */

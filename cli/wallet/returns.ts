@@ -96,8 +96,13 @@ export async function endPayment(
     await book.note(claim, { type: 'spend', to: digest, tokens: payment.tokens })
     return claim
   }
-  const returned = signReturn(home, book.nextNumber(), payment.tokens, Date.now())
   const ended: PaymentEntry = { ...entry, state: 'declined' }
+  // U6: the original wallet may have got them back, and spent them through another auditor
+  if (entry.time <= (book.store.restoration()?.restoredAt ?? 0)) {
+    await book.note(ended, { type: 'doubt', tokens: payment.tokens, from: digest })
+    return ended
+  }
+  const returned = signReturn(home, book.nextNumber(), payment.tokens, Date.now())
   await book.note([ended, returned], {
     type: 'return',
     to: returned.digest,

@@ -145,6 +145,11 @@ export class Wallet {
 
   async #takeOrder(entry: Withdrawal, isNew = false): Promise<Withdrawal> {
     const { order, count } = entry
+    const bank = this.book.bankOf(entry)
+    if (!isNew && this.home.members.find('bank', bank)?.hasEnded) {
+      await this.book.drop(entry)
+      throw new MupibError('certificate_dead', `${bank} was removed, and fills no order any more`)
+    }
     this.book.checkBank(entry)
     let isUnsent = isNew
     try {
@@ -425,6 +430,8 @@ export class Wallet {
    * One that does wait in its queue is then spent twice, and charged. Throws what asking the bank throws.
    */
   async returnUnchecked(): Promise<readonly Outcome<ReturnEntry>[]> {
+    // a restored store knows only the certificates in genesis
+    await this.#news.refresh()
     await dropUsed(this.home, this.#parties, this.book)
     return this.#finishReturns(await beginReturns(this.home, this.book, undefined, 'unchecked'))
   }
