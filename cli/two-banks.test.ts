@@ -5,18 +5,22 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { seedOfName } from '../node/testing/client.ts'
 import { toHex } from '../proto/bytes.ts'
 import { certificateToPem } from '../proto/certificates.ts'
+import { MupibError } from '../proto/errors.ts'
 import { keyOf } from '../proto/testing/fixtures.ts'
 import { auditBooks } from './auditor/audit.ts'
 import type { Auditor } from './auditor/auditor.ts'
 import { reconcile } from './auditor/reconcile.ts'
 import type { Bank } from './bank/bank.ts'
 import { closeChannel, openChannel, payChannel } from './channel/operations.ts'
-import type { PartyHome } from './shared/actor-home.ts'
+import { identityOf, type PartyHome } from './shared/actor-home.ts'
 import { writeKeyFile } from './shared/files.ts'
+import { CertificateChecks } from './shared/identity.ts'
 import type { Output } from './shared/output.ts'
+import { createServer } from './shared/server.ts'
 import { endMember, identify, openAccount } from './testing/bank.ts'
 import { keepCopy, restoreCopy, userKey, writeHome } from './testing/homes.ts'
 import { PartyWorld, writePartyHome } from './testing/party-world.ts'
+import { backUp, restoreWallet } from './wallet/operations.ts'
 import type { Wallet } from './wallet/wallet.ts'
 
 let world: PartyWorld
@@ -56,6 +60,10 @@ async function auditorAt(bank: string): Promise<Auditor> {
   return world.restartAuditor(() => writeHome(world.net, 'auditor', own))
 }
 
+/** Returns a server without routes that signs as this bank. */
+const impostorOf = ({ home }: Bank) =>
+  createServer({ identity: identityOf(home), checks: new CertificateChecks(home.roots) })
+
 function letTimePass(): void {
   const idle = setInterval(() => world.net.ledger.passTo(Date.now()), 50)
   onTestFinished(() => clearInterval(idle))
@@ -74,6 +82,17 @@ describe('a wallet that names another bank (U8)', () => {
     wallet = await moved(wallet, 'bank')
     await wallet.recover()
     expect([money(world.bank, 'alice'), money(second, 'alice'), wallet.balance().tokens]).toEqual([994n, 1_000n, 6])
+  })
+
+  it('drops an open order if the former one has ended', async () => {
+    await world.scriptedAuditor()
+    const wallet = await world.wallet('alice')
+    world.address('bank', 'http://127.0.0.1:1')
+    await expect(wallet.withdraw(6)).rejects.toMatchObject({ code: 'unreachable' })
+    await ended('bank', second)
+    const next = await moved(wallet, 'bank-2')
+    await next.recover()
+    expect(next.book.openEntries).toEqual([])
   })
 
   it('gives the tokens of a payment whose auditor has ended back to the former one', async () => {
@@ -97,7 +116,49 @@ describe('a wallet that names another bank (U8)', () => {
   })
 })
 
+describe('a restored wallet', () => {
+  async function restored(wallet: Wallet): Promise<Wallet> {
+    const [file, folder] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'restored')]
+    await backUp(wallet, file, undefined)
+    await wallet.close()
+    await restoreWallet(file, folder, world.net.dir, undefined)
+    return world.openWallet(folder)
+  }
+
+  it('does not take the tokens of a bank that it has not heard of for its own', async () => {
+    await world.scriptedAuditor()
+    let wallet = await world.wallet('alice', 0, { bank: 'bank-2' })
+    await wallet.withdraw(4)
+    wallet = await moved(wallet, 'bank')
+    await wallet.withdraw(10)
+    await (await restored(wallet)).returnUnchecked()
+    expect(money(world.bank, 'alice')).toBe(1_000n)
+  })
+
+  it('doubts the tokens of a payment whose auditor has ended (U6)', async () => {
+    const auditor = await world.scriptedAuditor()
+    const till = await world.till('kiosk')
+    const original = await world.wallet('alice')
+    await original.withdraw(4)
+    auditor.script = () => 'silent'
+    await original.pay({ ...item(4n), deadlineMs: 300 })
+    await till.stop()
+    await ended('auditor', world.bank)
+    const wallet = await restored(original)
+    await wallet.recover()
+    expect([wallet.balance(), money(world.bank, 'alice')]).toMatchObject([{ unchecked: 4, open: 0 }, 996n])
+  })
+})
+
 describe('an auditor that accepts both banks', () => {
+  it('flushes whatever the other one answers', async () => {
+    const auditor = await auditorAt('bank')
+    const server = impostorOf(second)
+    server.post('/transfers', { config: { access: ['auditor'] } }, async () => ({ startedAt: -1 }))
+    await world.serve('bank-2', server)
+    await expect(auditor.flush()).resolves.toBe(0)
+  })
+
   it('has books that agree with theirs', async () => {
     const auditor = await auditorAt('bank')
     const till = await world.till('kiosk')
@@ -139,14 +200,14 @@ describe('an auditor that accepts both banks', () => {
 
 describe('a channel', () => {
   const channels = { unit: '2', windowMs: 1_000 }
+  const terms = { vendor: 'kiosk', payments: 100, suite: 'schnorr', expiresInMs: 3_600_000 } as const
+  const units = { count: 10, rate: undefined, seconds: undefined, ahead: 1, out: undefined }
 
   async function paidChannel() {
     await auditorAt('bank')
     const till = await world.till('kiosk', { channels })
     const whose = { dir: await writePartyHome(world.net, 'user', 'alice', { auditor: 'auditor' }), user: undefined }
-    const terms = { vendor: 'kiosk', payments: 100, suite: 'schnorr', expiresInMs: 3_600_000 } as const
     const { channel } = await openChannel(whose, terms)
-    const units = { count: 10, rate: undefined, seconds: undefined, ahead: 1, out: undefined }
     const pay = () => payChannel(whose, channel, units, () => {})
     await pay()
     return { till, whose, channel, pay }
@@ -171,6 +232,23 @@ describe('a channel', () => {
     world.address('auditor', 'http://127.0.0.1:1')
     await (await world.till('kiosk', { channels, bank: 'bank-2' })).channels!.end(channel)
     await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(20n), 10_000)
+  })
+
+  it('is not ended by the word of a former bank', async () => {
+    const { till, whose, channel: former } = await paidChannel()
+    await till.stop()
+    for (const name of ['auditor', 'bank']) world.address(name, 'http://127.0.0.1:1')
+    const { channels: served } = await world.till('kiosk', { channels, bank: 'bank-2' })
+    await writePartyHome(world.net, 'user', 'alice', { auditor: 'auditor', bank: 'bank-2' })
+    const { channel } = await openChannel(whose, terms)
+    const server = impostorOf(world.bank)
+    server.get('/channels', { config: { access: ['vendor'] } }, async () => {
+      throw new MupibError('certificate_dead', 'you were revoked')
+    })
+    await world.serve('bank', server)
+    const phaseOf = async (of: string) => (await served!.show(of)).here.phase
+    await vi.waitFor(async () => expect(await phaseOf(former)).not.toBe('open'), 10_000)
+    expect(await phaseOf(channel)).toBe('open')
   })
 
   it('is refused at once by a till with a new key', async () => {

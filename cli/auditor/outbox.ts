@@ -11,6 +11,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { type StatementJson, statementToJson } from '../../proto/statements.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { FieldReader } from '../shared/config.ts'
 import { type CallerIdentity, type Peer, signedCall } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { partsOf, sendParts } from '../shared/parts.ts'
@@ -43,6 +44,10 @@ interface RedemptionReply {
   readonly startedAt: number
   readonly results: readonly { readonly record: Digest; readonly amount: string; readonly state: string }[]
 }
+
+/** Reads milliseconds since 1970 from a bank's reply. Throws `malformed`. */
+const timeIn = (reply: unknown, name: string): number =>
+  new FieldReader(reply, "the bank's reply", 'malformed').integer(name, 0, Number.MAX_SAFE_INTEGER)
 
 export class Outbox implements Sender {
   readonly #context: Context
@@ -134,7 +139,8 @@ export class Outbox implements Sender {
    */
   async askBanks(): Promise<void> {
     const { bank, bankLimits } = this.#context.home.own
-    await Promise.all([...new Set([bank, ...bankLimits.keys()])].map(name => this.#askBank(name)))
+    const accepted = [...bankLimits.keys()].filter(name => this.#banks.of(name).limit > 0n)
+    await Promise.all([...new Set([bank, ...accepted])].map(name => this.#askBank(name)))
   }
 
   async #askBank(name: string): Promise<void> {
@@ -178,7 +184,7 @@ export class Outbox implements Sender {
 
   async #transfer(peer: Peer, transfers: readonly StatementJson[]): Promise<TransferReply['results']> {
     const reply = await signedCall<TransferReply>(this.#caller, peer, 'POST', '/transfers', { transfers })
-    await this.#heard(peer, reply.startedAt)
+    await this.#heard(peer, timeIn(reply, 'startedAt'))
     return reply.results
   }
 
@@ -204,8 +210,8 @@ export class Outbox implements Sender {
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
     const answers = part.map(({ answer }) => answer)
     const reply = await signedCall<RedemptionReply>(this.#caller, peer, 'POST', '/redemptions', { answers })
+    await this.#heard(peer, timeIn(reply, 'startedAt'))
     const { results } = reply
-    await this.#heard(peer, reply.startedAt)
     const time = Date.now()
     const { money, log } = this.#context
     const redeemed: Answered[] = []
@@ -245,11 +251,13 @@ export class Outbox implements Sender {
     if (known === startedAt) return
     if (known !== undefined) {
       // the bank may have been started several times since it was restored
-      const asked = signedCall<{ booksUpTo: number }>(this.#caller, peer, 'GET', `/starts?after=${known}`)
-      const { booksUpTo } = await asked.catch(error => {
-        this.#startedAt.set(bank, known)
-        throw error
-      })
+      const asked = signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`)
+      const booksUpTo = await asked
+        .then(reply => timeIn(reply, 'booksUpTo'))
+        .catch(error => {
+          this.#startedAt.set(bank, known)
+          throw error
+        })
       let newest = 0
       for (const [number, payload] of await money.openTransfers()) {
         const settlement = money.settlement(payload)!
