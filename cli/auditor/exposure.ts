@@ -74,8 +74,8 @@ export class BankExposure {
   }
 
   of(bank: string): BankRisk {
-    const hasEnded = (name: string): boolean => this.#members.find('bank', name)?.hasEnded === true
-    const limit = hasEnded(bank) || hasEnded(this.#own) ? undefined : this.#limits.get(bank)
+    const hasEnded = this.#members.hasEnded('bank', bank) || this.#members.hasEnded('bank', this.#own)
+    const limit = hasEnded ? undefined : this.#limits.get(bank)
     return { bank, atRisk: this.#atRisk.get(bank) ?? 0n, limit: limit ?? 0n }
   }
 

@@ -64,6 +64,11 @@ export class Members {
     return member?.role === role ? member : undefined
   }
 
+  /** Returns whether the authority has ended a membership; false for a member that is not known here. */
+  hasEnded(role: MemberRole, name: string): boolean {
+    return this.find(role, name)?.hasEnded === true
+  }
+
   /** Returns a member by role and name. Throws `not_admitted`. */
   named(role: MemberRole, name: string): Member {
     const member = this.find(role, name)

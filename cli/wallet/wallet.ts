@@ -146,7 +146,7 @@ export class Wallet {
   async #takeOrder(entry: Withdrawal, isNew = false): Promise<Withdrawal> {
     const { order, count } = entry
     const bank = this.book.bankOf(entry)
-    if (!isNew && this.home.members.find('bank', bank)?.hasEnded) {
+    if (!isNew && this.home.members.hasEnded('bank', bank)) {
       await this.book.drop(entry)
       throw new MupibError('certificate_dead', `${bank} was removed, and fills no order any more`)
     }
@@ -392,7 +392,7 @@ export class Wallet {
   async #recoverPayment(entry: PaymentEntry): Promise<Outcome<PaymentEntry>> {
     const asked = await this.#once(entry, () => this.#askVendor(entry, false))
     if (asked.entry.state !== 'open') return asked
-    if (this.home.members.find('auditor', entry.payment.auditor)?.hasEnded)
+    if (this.home.members.hasEnded('auditor', entry.payment.auditor))
       return this.#once(asked.entry, () => endPayment(this.home, this.#parties, this.book, asked.entry))
     const ruled = await this.#once(asked.entry, () => this.#inquire(asked.entry))
     if (ruled.entry.state !== 'claim' || asked.problem) return ruled
