@@ -348,3 +348,7 @@ export type Manifest = z.infer<typeof manifestSchema>
 /** Returns the auditors that are no members until a fault has them join. */
 export const newcomersOf = ({ faults }: Manifest): string[] =>
   faults.flatMap(fault => (fault.action === 'join' ? [fault.member] : []))
+
+/** Returns whether one of these faults changes or ends a party's certificate. */
+export const changesCertificate = (faults: readonly Fault[], party: string): boolean =>
+  faults.some(fault => 'member' in fault && fault.member === party)

@@ -2,7 +2,7 @@
 import { type AdversaryName, adversaryNames } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
-import { type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
+import { changesCertificate, type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
 import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
 
 const asText = (ms: number): string => `${ms}ms`
@@ -95,7 +95,7 @@ const once = { lasts: undefined, every: undefined }
 function withExpiry(random: Random, manifest: Manifest): Manifest {
   const { load, phases, faults } = manifest
   const member = random.pick(['bank', 'auditor', ...(load.channels ? ['till', 'client-1'] : ['vendor-1'])])
-  if (faults.some(fault => 'member' in fault && fault.member === member)) return manifest
+  if (changesCertificate(faults, member)) return manifest
   const at = random.below(500)
   const renewedAt = at + random.between(2_500, 4_000)
   const renewals: Fault[] = [
@@ -110,9 +110,8 @@ function withExpiry(random: Random, manifest: Manifest): Manifest {
 function drawPartings(random: Random, { network, phases, faults }: Manifest): Fault[] {
   const restarts: Fault = { ...once, at: random.below(200), every: random.pick([130, 450]), action: 'restartWallets' }
   // these need an open wallet, or an auditor that can still start
-  const isIn = (pattern: RegExp): boolean => faults.some(fault => pattern.test(JSON.stringify(fault)))
-  if (isIn(/oldWallet/)) return []
-  if (network.auditors < 2 || isIn(/member":"auditor-2/) || random.chance(0.3)) return [restarts]
+  if (faults.some(({ action }) => action === 'oldWallet')) return []
+  if (network.auditors < 2 || changesCertificate(faults, 'auditor-2') || random.chance(0.3)) return [restarts]
   return [restarts, { ...once, at: random.below(phases.faults), action: 'remove', member: 'auditor-2' }]
 }
 

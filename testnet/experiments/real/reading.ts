@@ -14,6 +14,7 @@ import { pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
 import type { EngineOptions } from '../engine.ts'
 import type { HistoryEvent } from '../history.ts'
+import { changesCertificate } from '../manifest.ts'
 import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
 import type { RealRun } from './engine.ts'
 import { readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
@@ -214,8 +215,7 @@ export async function finishReading(run: RealRun, { progress }: EngineOptions): 
   }
   // whoever goes on with a key that was revoked or replaced has stolen it
   const isHonest = (shopper: Shopper): boolean =>
-    shopper instanceof WalletShopper &&
-    !run.manifest.faults.some(fault => 'member' in fault && fault.member === shopper.name)
+    shopper instanceof WalletShopper && !changesCertificate(run.manifest.faults, shopper.name)
   for (const shopper of purchases.shoppers)
     recorder.see({ type: 'user', user: shopper.name, key: shopper.key, isHonest: isHonest(shopper) })
   const blocks = observer.blocks
