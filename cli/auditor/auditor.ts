@@ -26,6 +26,7 @@ import { Queues } from './queues.ts'
 import { takeUpLost } from './recovery.ts'
 import { Settling } from './settling.ts'
 import type { KeptBlockAnswer } from './store.ts'
+import { StoreCheck } from './store-check.ts'
 import { TrustBook } from './trust-book.ts'
 
 export interface AuditorOptions {
@@ -73,9 +74,11 @@ export class Auditor {
   readonly channels: Channels
   readonly members: MemberBook
   readonly #parts: Parts
+  readonly #storeCheck: StoreCheck
 
   private constructor(parts: Parts) {
     this.#parts = parts
+    this.#storeCheck = new StoreCheck(parts.context, parts.checks)
     this.home = parts.context.home
     this.context = parts.context
     this.checks = parts.checks
@@ -114,7 +117,7 @@ export class Auditor {
   async #resume(recover: boolean): Promise<void> {
     const { context, client, book, queues, outbox, channels } = this.#parts
     await book.catchUp()
-    await takeUpLost(context, client, this.#parts, recover)
+    await (recover ? takeUpLost(context, client, this.#parts) : this.#storeCheck.run())
     await queues.load()
     book.onChange((user, isLost) => (isLost ? queues.noteLost(user) : queues.noteTrust(user)))
     queues.resume()
@@ -158,6 +161,7 @@ export class Auditor {
       blocks: queues.decidedBlocks,
       blocked: count(({ blockSize }) => (blockSize === 0 ? 1 : 0)),
       refused: count(({ refusal }) => (refusal === undefined ? 0 : 1)),
+      isStoreChecked: this.context.store.uncheckedSince() === undefined,
       outbox: outbox.status(),
       channels: channels.book.status(),
       peers: client.connections(),
@@ -191,7 +195,8 @@ export class Auditor {
     queues.close()
     authorizations.close()
     await shutDown(
-      () => Promise.all([outbox.close(), follower.close(), book.close(), channels.book.stop()]),
+      () =>
+        Promise.all([this.#storeCheck.close(), outbox.close(), follower.close(), book.close(), channels.book.stop()]),
       () => members.close(),
       () => client.close(),
       () => channels.close(),

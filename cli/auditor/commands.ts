@@ -131,6 +131,7 @@ function statusText(status: Json): string {
     ['terms', `W0 ${status.w0}, ${status.model}, rounding ${status.rounding}`],
     ['withholding', `${Number(status.withholding) / 100} %`],
     ['validators', `${peers.filter(peer => peer.connected).length} of ${peers.length} connected`],
+    ['store', status.isStoreChecked ? undefined : 'may be an old copy: the bank has not answered since the start'],
     ['users', status.users],
     ['payments since the start', status.payments],
     ['queued', status.queued],

@@ -38,9 +38,10 @@ export async function paidTransfers(caller: CallerIdentity, home: AuditorHome, b
   }
 }
 
-/** The newest of them, if there is one. Throws the same. */
+/** The newest of those that were signed before a time (milliseconds since 1970), if there is one. Throws the same. */
 export const newestTransfer = async (
   caller: CallerIdentity,
   home: AuditorHome,
   bank: string,
-): Promise<Paid | undefined> => (await ask(caller, home, bank, '?newest=1'))[0]
+  before: number,
+): Promise<Paid | undefined> => (await ask(caller, home, bank, `?newestBefore=${before}`))[0]

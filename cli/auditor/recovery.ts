@@ -1,6 +1,5 @@
-// Recovers an auditor whose store is an old copy or empty: the ledger has blocks signed by it that it does not know,
-// or its bank has paid vendors on its behalf. Without `recover` it refuses to start, because it might break promises.
-// It restores what these two have; the tills bring back the rest (lost-payments.ts).
+// Recovers an auditor whose store is an old copy or empty (store-check.ts). It restores what the ledger and the banks
+// have; the tills bring back the rest (lost-payments.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -15,7 +14,7 @@ import type { CertificateChecks } from '../shared/identity.ts'
 import { unsignedPayment } from '../shared/payment.ts'
 import type { Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
-import { newestTransfer, paidTransfers } from './paid-transfers.ts'
+import { paidTransfers } from './paid-transfers.ts'
 import { type Answer, pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
 import type { KeptOpenPayment, LostBlock } from './store.ts'
@@ -32,18 +31,9 @@ interface RecoveryParts extends RulingParts {
 /** What the bank has paid vendors for this auditor, by payment. */
 type Paid = ReadonlyMap<Digest, SignedStatement<Transfer>>
 
-/** How long an auditor that starts waits for its bank, in milliseconds. */
-const bankMsMax = 5_000
-
-/** Throws `store_behind` if the store lacks own blocks or transfers; with `recover`, takes them up instead. */
-export async function takeUpLost(
-  context: Context,
-  client: LedgerClient,
-  parts: RecoveryParts,
-  recover: boolean,
-): Promise<void> {
+/** Takes up the own blocks and transfers that the store lacks. Throws if the auditor's bank does not answer. */
+export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
   const { store, home } = context
-  if (!recover) return refuseOldStore(context, parts)
   const paid = await paidBefore(context, parts)
   const lost = await store.lostBlocks()
   // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
@@ -56,41 +46,11 @@ export async function takeUpLost(
   await context.write([
     ...elsewhere.flatMap(transfer => takeUpTransfer(parts, transfer)),
     await forgetWaiting(context),
-    { operations: [store.putRecovery({ at, isComplete: true })] },
+    { operations: [store.putRecovery({ at, isComplete: true }), store.putUncheckedSince(undefined)] },
   ])
   // payments that are signed from now on are taken
   await pause(Math.max(0, at - Date.now()))
   context.log({ kind: 'recovered', blocks: lost.length, transfers: elsewhere.length })
-}
-
-/** Asks the ledger's followers and the auditor's bank whether they know more than the store. */
-async function refuseOldStore(context: Context, { checks }: RecoveryParts): Promise<void> {
-  const { store, home, log } = context
-  const refuse = (what: string): never => {
-    throw new MupibError('store_behind', what, {
-      hint: 'bring back the newest copy of the store; or, if there is none: mupib auditor serve --recover. If no store was lost, the key is stolen: revoke it before you recover',
-    })
-  }
-  const { length } = await store.lostBlocks()
-  if (length > 0) refuse(`the ledger has ${length} blocks of this auditor that its store lacks`)
-  const recovery = store.recovery()
-  if (recovery?.isComplete === false) refuse('the recovery of this store did not finish')
-  const { bank } = home.own
-  const caller = { identity: identityOf(home), checks, limitMs: bankMsMax }
-  try {
-    const newest = await newestTransfer(caller, home, bank)
-    if (newest && !store.payments.authorization(newest.statement.payload))
-      refuse(`${bank} has paid vendors for this auditor of whom its store knows nothing`)
-  } catch (error) {
-    const { code } = toMupibError(error)
-    if (code === 'store_behind') throw error
-    log({ kind: 'bank_unasked', bank, code })
-    return
-  }
-  // An empty store may be a lost one all the same. A bank that answers has about the same clock, so this refuses no
-  // payments for long.
-  if (!recovery && (await store.users()).length === 0)
-    await context.write([{ operations: [store.putRecovery({ at: Date.now(), isComplete: true })] }])
 }
 
 /**

@@ -40,7 +40,7 @@ export interface KeptUser {
 interface Recovery {
   /** Milliseconds since 1970. */
   readonly at: number
-  /** False while it is under way. */
+  /** False from when the store is found to be behind until the recovery is through. */
   readonly isComplete: boolean
 }
 
@@ -191,6 +191,17 @@ export class AuditorStore {
 
   putRecovery({ at, isComplete }: Recovery): WriteOp {
     return put(actorKey(actorPrefixes.recovery), new Writer(9).u64(at).boolean(isComplete).finish())
+  }
+
+  /** Returns when the auditor first started without an answer of its bank, if none has come since. In milliseconds since 1970. */
+  uncheckedSince(): number | undefined {
+    const row = this.database.get(actorKey(actorPrefixes.uncheckedSince))
+    return row && new Reader(row).u64()
+  }
+
+  putUncheckedSince(time: number | undefined): WriteOp {
+    const key = actorKey(actorPrefixes.uncheckedSince)
+    return time === undefined ? drop(key) : put(key, new Writer(8).u64(time).finish())
   }
 
   /** Deletes a block that the ledger refused. Its number is used again. */

@@ -273,13 +273,14 @@ export class AccountStore implements BooksView {
     return listRows(this.#database, { ...range, gte, limit }, (_, row) => decodeTransfer(auditor, row))
   }
 
-  /** Returns the last of them. */
-  async newestTransferOf(auditor: AccountId): Promise<KeptTransfer | undefined> {
+  /** Returns the last of those that were signed before a time, in milliseconds since 1970. */
+  async newestTransferOf(auditor: AccountId, before: number): Promise<KeptTransfer | undefined> {
     const range = { ...actorRange(actorPrefixes.posting, auditor), reverse: true }
     for await (const [key] of this.#database.iterate(range)) {
       const { kind, reference } = this.entry(numberOfKey(key))!
       const row = kind === 'transfer' && this.#database.get(actorKey(actorPrefixes.transfer, auditor, reference))
-      if (row) return decodeTransfer(auditor, row)
+      const kept = row && decodeTransfer(auditor, row)
+      if (kept && kept.signed.statement.time < before) return kept
     }
     return undefined
   }

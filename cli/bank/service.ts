@@ -156,12 +156,12 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     { config: { access: ['auditor', 'vendor'] }, schema: bankSchemas.starts },
     async ({ query }) => ({ booksUpTo: await bank.booksUpTo(Number(query.after)) }),
   )
-  server.get<{ Querystring: { after?: string; newest?: string } }>(
+  server.get<{ Querystring: { after?: string; newestBefore?: string } }>(
     '/transfers',
     { config: { access: ['auditor'], isScan: true }, schema: bankSchemas.transfers },
     async request => {
-      const { after, newest } = request.query
-      const which = { isNewest: newest === '1', ...(after === undefined ? {} : { after }) }
+      const { after, newestBefore } = request.query
+      const which = { after, newestBefore: newestBefore === undefined ? undefined : Number(newestBefore) }
       return { transfers: (await bank.transfersOf(callerOf(request), which)).map(signedToJson) }
     },
   )

@@ -97,20 +97,21 @@ function pay(
 /** Transfers per page. */
 const pageMax = 1_024
 
-/** Those after a payment, or only the newest. */
+/** Those after a payment, or only the newest that was signed before a time (milliseconds since 1970). */
 export interface WhichTransfers {
-  readonly after?: Digest
-  readonly isNewest?: boolean
+  readonly after?: Digest | undefined
+  readonly newestBefore?: number | undefined
 }
 
 /** Returns a page of the transfers that were carried out for an auditor, as it signed them, ordered by payment. */
 export async function transfersOf(
   { accounts }: Context,
   auditor: Certificate,
-  { after, isNewest = false }: WhichTransfers,
+  { after, newestBefore }: WhichTransfers,
 ): Promise<SignedStatement<Transfer>[]> {
   const account = accounts.accountOf(auditor)
-  const newest = isNewest ? await accounts.newestTransferOf(account) : undefined
-  const found = isNewest ? [newest].filter(of => of !== undefined) : await accounts.transfersOf(account, after, pageMax)
-  return found.map(({ signed }) => signed)
+  if (newestBefore === undefined)
+    return (await accounts.transfersOf(account, after, pageMax)).map(({ signed }) => signed)
+  const newest = await accounts.newestTransferOf(account, newestBefore)
+  return newest ? [newest.signed] : []
 }

@@ -33,7 +33,7 @@ import { runFaults, targetsOf } from './faults/index.ts'
 import { LinkBook } from './faults/link-book.ts'
 import { takeSnapshot } from './faults/stores.ts'
 import { Field } from './field.ts'
-import { bringBack, finishCertifying } from './healing.ts'
+import { bringBack, finishCertifying, finishStoreChecks } from './healing.ts'
 import { Observer } from './observer.ts'
 import { readPromises } from './promises.ts'
 import { finishReading, settle } from './reading.ts'
@@ -285,7 +285,7 @@ async function conduct(run: RealRun, options: RealOptions, breaking: FaultPhase)
       ? `no verdict within ${nextVerdictLimitMs / 1_000} s`
       : `the next verdict came ${Math.round(verdict)} ms after the faults`,
   )
-  if (verdict !== undefined) await finishCertifying(run.context)
+  if (verdict !== undefined) await finishCertifying(run.context).then(() => finishStoreChecks(run.context))
   await whenPassed(since, phases.settle, signal)
   await settle(run, verdict !== undefined, options)
 }

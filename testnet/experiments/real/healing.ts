@@ -1,6 +1,7 @@
 // Bringing a process back whatever was done to it: continued, started, and where its store is damaged or lacks votes, emptied and let rejoin.
-import { unlessBug } from '../../load/shopper.ts'
+import { againMs, unlessBug } from '../../load/shopper.ts'
 import { openAccounts } from '../../network/accounts.ts'
+import { pause } from '../../shared/waiting.ts'
 import { damageCodes } from './damage.ts'
 import type { FaultContext } from './faults/fault.ts'
 
@@ -48,6 +49,21 @@ export async function finishCertifying(context: FaultContext): Promise<void> {
   // an old copy of the bank lacks the accounts that were opened since
   if (snapshots.has('bank') && field.rekeyed.size > 0)
     await openAccounts(field.files, [...field.rekeyed]).catch(unlessBug)
+}
+
+/** An auditor that was started while its bank was away finds out later that its store is old, and ends. */
+export async function finishStoreChecks(context: FaultContext): Promise<void> {
+  const { field, snapshots, lost } = context
+  const endsAt = performance.now() + votingLimitMs
+  for (const { name } of field.files.auditors) {
+    if (!snapshots.has(name) || lost.has(name) || field.revoked.has(name)) continue
+    const status = () => field.get<{ readonly isStoreChecked: boolean }>(name, '/status')
+    let told = await status()
+    for (; told?.isStoreChecked === false && performance.now() < endsAt; told = await status()) await pause(againMs)
+    if (told) continue
+    await field.stop(name)
+    await bringBack(context, name)
+  }
 }
 
 /** Has a bank or an auditor take up what others hold of its lost store. Returns why it refuses, if it does. */

@@ -127,11 +127,7 @@ export const formerBugs: readonly PlantedBug[] = [
   bugInLoss(
     'old-auditor-starts',
     'an auditor with an old store starts as if nothing had happened',
-    change(
-      'cli/auditor/recovery.ts',
-      'if (!recover) return refuseOldStore(context, parts)',
-      'if (!recover) return BUG ? undefined : refuseOldStore(context, parts)',
-    ),
+    change('cli/auditor/auditor.ts', ': this.#storeCheck.run())', ': BUG || this.#storeCheck.run())'),
     change('cli/auditor/queues.ts', 'from < names.length; from', 'from < names.length && !BUG; from'),
   ),
   bugInLossOf(/^bank$/)(
