@@ -28,6 +28,9 @@ it('an auditor tells a user what it knows of the own tokens, and nobody what it 
   }
   const alice = await identify(world.net, 'user', 'alice')
   await pay(2n)
+  // its empty store may have been a lost one
+  expect(await ask(alice)).toEqual(['queued', 'queued', 'unsure', 'unsure'])
+  await auditor.context.store.write([auditor.context.store.putRecovery({ at: 0, isComplete: true })])
   expect(await ask(alice)).toEqual(['queued', 'queued', 'unknown', 'unknown'])
   // asked while the verdict is on its way to the disk, it does not call them unknown
   const { store } = auditor.context

@@ -1,5 +1,6 @@
 // Tells restored wallets what the auditor knows about their tokens: in a payment that no block has decided, used, or
 // nothing. A token that came in no payment of this user here is unknown, whatever others did with it.
+// After the loss of the store it is unsure instead, for as long as tills have to bring their sales back.
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../proto/bytes.ts'
 import { limits } from '../../proto/limits.ts'
@@ -8,7 +9,7 @@ import { banksOf, parseSerial } from '../shared/serial.ts'
 import { bodyLimits, callerOf } from '../shared/server.ts'
 import { type Auditor, transactionsOf } from './auditor.ts'
 
-type TokenKnown = 'unknown' | 'queued' | 'consumed'
+type TokenKnown = 'unknown' | 'unsure' | 'queued' | 'consumed'
 
 const placeOf = (bank: string, publication: number, index: number): string => `${bank}-${publication}-${index}`
 
@@ -45,19 +46,20 @@ async function tokenStates(
     return { serial, of, banks: banksOf(auditor.home.members, of) }
   })
   auditor.queues.checkKnown(user)
+  const isSure = Date.now() > auditor.context.store.recoveredAt() + auditor.home.genesis.timing.paymentMs
   const queued = queuedTokens(auditor, user)
   // a decided block leaves the queue before its answer can be read from the store
   await auditor.context.written()
   const consumed = new Map<string, Promise<Set<string>>>()
   const states: Record<string, TokenKnown> = {}
   for (const { serial, of, banks } of asked) {
-    states[serial] = 'unknown'
+    states[serial] = isSure ? 'unknown' : 'unsure'
     for (const bank of banks) {
       const publication = `${bank}-${of.publication}`
       if (!consumed.has(publication)) consumed.set(publication, consumedTokens(auditor, user, bank, of.publication))
       const place = placeOf(bank, of.publication, of.index)
       if ((await consumed.get(publication))!.has(place)) states[serial] = 'consumed'
-      else if (queued.has(place) && states[serial] === 'unknown') states[serial] = 'queued'
+      else if (queued.has(place) && states[serial] !== 'consumed') states[serial] = 'queued'
     }
   }
   return states
@@ -69,7 +71,7 @@ function work(body: unknown): number {
   return Array.isArray(serials) ? 2 * Math.min(serials.length, limits.blockTokens) : 0
 }
 
-/** Adds `POST /tokens/state`: {serials} → {states: {serial: unknown|queued|consumed}}, for the caller's own tokens. */
+/** Adds `POST /tokens/state`: {serials} → {states: {serial: unknown|unsure|queued|consumed}}, for the caller's own tokens. */
 export function addTokenStateRoute(server: FastifyInstance, auditor: Auditor): void {
   server.post(
     '/tokens/state',

@@ -314,6 +314,16 @@ describe('a wallet whose folder is an old copy', () => {
     expect(worlds[0]!.moneyOf(old)).toBe(20n)
   })
 
+  it('frees no token while its auditor may still hear of lost payments', async () => {
+    const old = await oldCopy(async () => {})
+    const auditor = await worlds[0]!.scriptedAuditor()
+    auditor.tokenState = () => 'unsure'
+    const longAgo = old.book.store.putRestoration({ restoredAt: 2, backedUpAt: 1 })
+    await old.book.apply({ type: 'doubt', tokens: old.book.tokensIn('free') }, [longAgo])
+    await expect(old.checkRestored()).rejects.toMatchObject({ code: 'too_early' })
+    expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
+  })
+
   it('is not what a refused order shows that somebody sent again', async () => {
     const wallet = await oldCopy(async () => {})
     const { bank } = worlds[0]!

@@ -143,8 +143,9 @@ export async function findOrders(
 /** Tokens in one request. */
 const askedMax = 2_048
 
-/** What a bank or an auditor knows about a token: nothing, that it is in an undecided payment, or that it is used. */
-type Known = 'unknown' | 'queued' | 'consumed'
+/** What a bank or an auditor knows about a token: nothing, nothing but it has lost its store, that it is in an undecided payment, or that it is used. */
+const knownStates = ['unknown', 'unsure', 'queued', 'consumed'] as const
+type Known = (typeof knownStates)[number]
 
 /** Asks what happened to tokens. Returns their states in the same order. Throws what asking throws, and `malformed`. */
 export async function statesAt(
@@ -160,9 +161,8 @@ export async function statesAt(
     const reply: { states?: Record<string, unknown> } =
       party === 'bank' ? await parties.bank(...request) : await parties.auditor(own.auditor, ...request)
     for (const serial of serials) {
-      const state = reply.states?.[serial]
-      if (state !== 'unknown' && state !== 'queued' && state !== 'consumed')
-        throw new MupibError('malformed', `no state of token ${serial} in the answer`)
+      const state = knownStates.find(known => known === reply.states?.[serial])
+      if (!state) throw new MupibError('malformed', `no state of token ${serial} in the answer`)
       states.push(state)
     }
   }
@@ -197,4 +197,8 @@ export async function checkRestored(
     (token, at) => atBank[at] === 'unknown' && atAuditor[at] === 'unknown' && book.isUnchanged(token),
   )
   if (free.length + used.length > 0) await book.apply({ type: 'check', free, used })
+  if (atAuditor.some((state, at) => state === 'unsure' && atBank[at] === 'unknown'))
+    throw new MupibError('too_early', `${home.own.auditor} has a new store, and may still hear of earlier payments`, {
+      hint: `mupib user recover again, in ${Math.ceil(home.genesis.timing.paymentMs / 1_000)} s at the latest`,
+    })
 }

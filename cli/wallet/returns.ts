@@ -154,10 +154,11 @@ async function returnRest(
 ): Promise<ReturnEntry> {
   const { digest, payment } = entry
   const unused = payment.tokens.filter(token => !used.has(token))
-  // A store that missed one use may have missed payments too. A silent auditor holds nothing back.
+  // A store that missed one use may have missed payments too. A silent or unsure auditor holds nothing back.
   const states = await statesAt('auditor', parties, home, unused).catch(() => unused.map(() => 'unknown'))
-  const rest = unused.filter((_, at) => states[at] === 'unknown')
-  const spent = unused.filter((_, at) => states[at] !== 'unknown')
+  const isSpent = states.map(state => state === 'queued' || state === 'consumed')
+  const rest = unused.filter((_, at) => !isSpent[at])
+  const spent = unused.filter((_, at) => isSpent[at])
   if (spent.length > 0) await doubtTokens(book)
   const events: WalletEvent[] = [
     { type: 'returned', to: digest, tokens: [...used], refunded: 0 },
