@@ -198,6 +198,28 @@ describe('an auditor that accepts both banks', () => {
   })
 })
 
+it('a till brings lost transfers to the bank of its auditor, which is not its own', async () => {
+  const goBack = (store: string): void => {
+    restoreCopy(store)
+    keepCopy(store)
+  }
+  const auditor = await auditorAt('bank')
+  const till = await world.till('kiosk', { bank: 'bank-2' })
+  const wallet = await world.wallet('alice')
+  await wallet.withdraw(20)
+  await world.restartBank(keepCopy)
+  await wallet.pay(item(10n))
+  await auditor.outbox.settled()
+  await auditor.outbox.close()
+  await world.restartBank(goBack)
+  await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(8n), 10_000)
+  await till.stop()
+  await world.restartBank(goBack)
+  expect(money(world.bank, 'kiosk')).toBe(0n)
+  await world.till('kiosk', { bank: 'bank-2' })
+  await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(8n), 10_000)
+})
+
 describe('a channel', () => {
   const channels = { unit: '2', windowMs: 1_000 }
   const terms = { vendor: 'kiosk', payments: 100, suite: 'schnorr', expiresInMs: 3_600_000 } as const

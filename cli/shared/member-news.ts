@@ -62,7 +62,8 @@ export class MemberNews {
   readonly #closing = new AbortController()
   /** Accepts certificates that are not known here yet, because the records prove themselves. */
   readonly #checks: CertificateChecks
-  #following: Promise<unknown> = Promise.resolve()
+  /** By name. */
+  readonly #following = new Map<string, Promise<void>>()
   #refreshing: Promise<void> | undefined
   #refreshedAt = Number.NEGATIVE_INFINITY
 
@@ -135,7 +136,13 @@ export class MemberNews {
 
   /** Keeps learning while the program runs. */
   follow(): void {
-    this.#following = Promise.all(this.#sources.map(source => this.#follow(source)))
+    for (const source of this.#sources) this.#following.set(source.name, this.#follow(source))
+  }
+
+  /** Follows one more bank from now on, unless it is followed already or has ended. */
+  followBank(name: string): void {
+    if (this.#following.has(name) || this.#options.home.members.hasEnded('bank', name)) return
+    this.#following.set(name, this.#follow({ role: 'bank', name }))
   }
 
   async #follow(source: Source): Promise<void> {
@@ -186,7 +193,7 @@ export class MemberNews {
   /** Stops asking. Resolves once nothing is being stored any more. */
   async close(): Promise<void> {
     this.#closing.abort()
-    await Promise.all([this.#following, this.#refreshing])
+    await Promise.all([...this.#following.values(), this.#refreshing])
     await this.#book.close()
   }
 }
