@@ -1,7 +1,7 @@
 // Compares the auditor's books with those of its banks, and of vendors whose stores are at hand: what one says it
 // paid, another must have received.
 import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { StatementOfJson } from '../bank/json.ts'
@@ -162,15 +162,15 @@ async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Pr
 
 /**
  * Compares with the auditor's banks, over HTTP unless they are in the directory, and with the vendors whose homes are
- * there.
+ * beside its services.json.
  */
 export async function reconcile(output: Output, audit: Audit): Promise<Reconciled> {
   const checks = [...audit.checks]
   const unchecked: { check: string; reason: string }[] = []
   const own = await ownBank(output)
-  const { bank: settlesWith } = openAuditorHome(output.dir).own
+  const { own: settings, servicesFile } = openAuditorHome(output.dir)
   for (const bank of new Set([
-    settlesWith,
+    settings.bank,
     ...[...audit.settlements, ...audit.redemptions].flatMap(row => row.bank ?? []),
   ]))
     try {
@@ -180,9 +180,11 @@ export async function reconcile(output: Output, audit: Audit): Promise<Reconcile
       unchecked.push({ check: `what ${bank} has paid`, reason: toMupibError(error).message })
     }
   let sales = 0
-  for (const name of vendorNames(output.dir)) {
+  // from its own folder, too, an auditor of a local network finds the vendors
+  const network = dirname(servicesFile)
+  for (const name of vendorNames(network)) {
     const { salesOf } = await import('../vendor/operations.ts')
-    const { check, open } = vendorCheck(audit, name, (await salesOf(output.dir, name)) as unknown as SaleRow[])
+    const { check, open } = vendorCheck(audit, name, (await salesOf(network, name)) as unknown as SaleRow[])
     checks.push(check)
     sales += open
   }
