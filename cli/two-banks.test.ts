@@ -70,7 +70,7 @@ function letTimePass(): void {
 }
 
 describe('a wallet that names another bank (U8)', () => {
-  it('leaves an open order to the former one', async () => {
+  it('finishes an open order at the former one, and keeps those tokens apart', async () => {
     await world.scriptedAuditor()
     let wallet = await world.wallet('alice')
     vi.spyOn(wallet.book.store, 'putGroup').mockImplementation(() => {
@@ -78,10 +78,25 @@ describe('a wallet that names another bank (U8)', () => {
     })
     await expect(wallet.withdraw(6)).rejects.toThrow('killed')
     wallet = await moved(wallet, 'bank-2')
-    expect((await wallet.recover()).outcomes).toMatchObject([{ problem: { code: 'bad_config' } }])
-    wallet = await moved(wallet, 'bank')
     await wallet.recover()
+    expect(wallet.balance()).toMatchObject({ open: 0, tokens: 0, ofOtherBanks: 6 })
+    wallet = await moved(wallet, 'bank')
     expect([money(world.bank, 'alice'), money(second, 'alice'), wallet.balance().tokens]).toEqual([994n, 1_000n, 6])
+  })
+
+  it('goes on paying whatever orders the former one lists', async () => {
+    await world.scriptedAuditor()
+    let wallet = await world.wallet('alice')
+    const server = impostorOf(world.bank)
+    const orders = [{ order: '0'.repeat(32), count: 1, publication: 9, recovered: true }]
+    server.get('/withdrawals', { config: { access: ['user'] } }, async () => ({ orders }))
+    server.post('/withdrawals', { config: { access: ['user'] } }, async () => ({}))
+    await world.serve('bank', server)
+    await expect(wallet.withdraw(6)).rejects.toMatchObject({ code: 'refused' })
+    wallet = await moved(wallet, 'bank-2')
+    await wallet.withdraw(4)
+    await wallet.recover()
+    expect(wallet.balance()).toMatchObject({ open: 1, tokens: 4 })
   })
 
   it('drops an open order if the former one has ended', async () => {
@@ -110,8 +125,7 @@ describe('a wallet that names another bank (U8)', () => {
     await expect(second.tokenStates(wallet.home.key.publicKey, ['bank-1-0'])).rejects.toMatchObject({
       code: 'not_found',
     })
-    expect((await wallet.recover()).outcomes).toMatchObject([{ problem: { code: 'bad_config' } }])
-    await (await moved(wallet, 'bank')).recover()
+    await wallet.recover()
     expect(money(world.bank, 'alice')).toBe(1_000n)
   })
 })

@@ -1,7 +1,7 @@
 // A wallet's tokens and open entries in memory, on top of its store. An event takes effect here at once, so that no
 // two payments use the same token, and resolves once it is on disk.
+import type { LooseToken } from '../../node/ledger/form.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
-import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Entry, isOpenEntry, type Withdrawal } from './entries.ts'
 import {
@@ -17,10 +17,14 @@ import {
 import type { WalletStore } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
+/** Returns the name of the bank that issued some tokens, which are all of one. */
+export const issuerOf = ({ members, own }: WalletHome, [first]: readonly LooseToken[]): string =>
+  members.bankOf(first!.group.bank)?.name ?? own.bank
+
 export class WalletBook {
   readonly store: WalletStore
-  /** Certificates under which the stored tokens were issued. Those that come later are from the present bank. */
-  readonly #issuers: ReadonlySet<Digest>
+  /** Certificates under which the tokens were issued. */
+  readonly #issuers: Set<Digest>
   readonly #home: WalletHome
   readonly #tokens: Map<TokenName, OwnToken>
   readonly #open: Map<number, Entry>
@@ -65,22 +69,15 @@ export class WalletBook {
 
   /** Returns the name of the bank that an entry's tokens are from. */
   bankOf(entry: Entry): string {
-    const { members, own } = this.#home
-    const name = entry.kind === 'withdrawal' ? entry.bank : members.bankOf(entry.payment.tokens[0]!.group.bank)?.name
-    return name ?? own.bank
+    return entry.kind === 'withdrawal'
+      ? (entry.bank ?? this.#home.own.bank)
+      : issuerOf(this.#home, entry.payment.tokens)
   }
 
-  /** Throws `bad_config` if an entry belongs to a former bank, since the present one would misunderstand it (U8). */
-  checkBank(entry: Entry): void {
-    const bank = this.bankOf(entry)
-    if (bank === this.#home.own.bank) return
-    throw new MupibError(
-      'bad_config',
-      `this ${entry.kind} is with ${bank}, and the wallet names ${this.#home.own.bank}`,
-      {
-        hint: `name ${bank} in config.json until mupib user recover has finished it`,
-      },
-    )
+  /** What results from something that was begun at this time, before a restore, may have been used by the original wallet (U6). */
+  surenessOf(time: number): 'free' | 'unchecked' {
+    const restoration = this.store.restoration()
+    return restoration !== undefined && time <= restoration.restoredAt ? 'unchecked' : 'free'
   }
 
   /** Returns the usable tokens in a state as a new array, including those that are too old to pay with. */
@@ -135,6 +132,7 @@ export class WalletBook {
 
   #apply(event: WalletEvent): WriteOp[] {
     const changes = changesOf(this.#tokens, event)
+    if (event.type === 'receive') for (const { group } of event.tokens) this.#issuers.add(group.bank)
     for (const { name, token, state } of changes) {
       const { group, index, signature } = token
       if (state) this.#tokens.set(name, { group, index, signature, state })

@@ -85,8 +85,9 @@ export class Counterparties {
     this.#ending = ending
   }
 
-  bank<T>(method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
-    return this.#ask(serviceNamed(this.#home.servicesFile, this.#home.own.bank, 'bank'), method, path, body, {
+  /** Calls a bank by name. An order or a return keeps its bank even if the wallet names another one since. */
+  bank<T>(name: string, method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
+    return this.#ask(serviceNamed(this.#home.servicesFile, name, 'bank'), method, path, body, {
       replyBytesMax: replyBytes.long,
     })
   }

@@ -4,17 +4,14 @@
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { limits } from '../../proto/limits.ts'
 import { isoTime } from '../../proto/time.ts'
 import { FieldReader } from '../shared/config.ts'
 import { partsOf } from '../shared/parts.ts'
 import { readSignedParts } from '../shared/payment.ts'
 import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'
-import type { WalletBook } from './book.ts'
+import { issuerOf, type WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
-import type { Entry, Withdrawal } from './entries.ts'
-import { orderedAt } from './order-names.ts'
 import { byAge } from './rules.ts'
 import type { Restoration } from './store.ts'
 import type { WalletHome } from './wallet.ts'
@@ -78,68 +75,6 @@ async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, b
   return true
 }
 
-interface ListedOrder {
-  readonly order: string
-  readonly count: number
-  readonly publication: number
-  /** The bank found its tokens on the ledger after the loss of its store, and has given it a new name. */
-  readonly isRecovered: boolean
-}
-
-/** Reads the bank's list of orders. Throws `malformed`. */
-export function readOrders(reply: unknown): ListedOrder[] {
-  const listed = new FieldReader(reply, "the bank's orders", 'malformed').array('orders', Number.MAX_SAFE_INTEGER)
-  return listed.map(value => {
-    const fields = new FieldReader(value, 'an order', 'malformed')
-    return {
-      order: fields.hex('order', 16),
-      count: fields.integer('count', 1, limits.publicationTokens),
-      publication: fields.integer('publication', 0, Number.MAX_SAFE_INTEGER),
-      isRecovered: fields.boolean('recovered', false),
-    }
-  })
-}
-
-/**
- * Stores orders that the bank knows and the wallet does not, as open ones. One that the wallet named itself since its
- * last restore shows that the store is an old copy. A recovered one takes the place of an open order that the bank has
- * forgotten and would charge for again; without such an order, it too counts as a sign of an old copy. Throws what asking throws.
- */
-export async function findOrders(
-  parties: Counterparties,
-  { members, own, seed }: WalletHome,
-  book: WalletBook,
-): Promise<void> {
-  const orders = readOrders(await parties.bank('GET', '/withdrawals'))
-  const known = new Set<string>()
-  for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
-    if (entry.kind === 'withdrawal') known.add(entry.order)
-  const { certificates } = members.named('bank', own.bank)
-  const listed = new Set(orders.map(({ order }) => order))
-  for (const { order, count, publication, isRecovered } of orders) {
-    // a backup has tokens without the orders that brought them
-    const hasTokens = certificates.some(({ fingerprint }) => book.store.group(fingerprint, publication))
-    if (known.has(order) || hasTokens) continue
-    const namedAt = orderedAt(order, seed) ?? 0
-    // whoever saw an order that the bank refused can send it again, so that one says nothing about the store
-    const wasRefused = namedAt > 0 && book.store.wasRefused(order)
-    const isForgotten = (entry: Entry): entry is Withdrawal =>
-      entry.kind === 'withdrawal' &&
-      book.bankOf(entry) === own.bank &&
-      entry.count === count &&
-      !listed.has(entry.order)
-    const forgotten = isRecovered ? book.openEntries.find(isForgotten) : undefined
-    // the name of a recovered order no longer tells when it was made
-    const isNewer = isRecovered ? !forgotten : namedAt > (book.store.restoration()?.restoredAt ?? 0)
-    if (isNewer && !wasRefused) await doubtTokens(book)
-    const time = wasRefused ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
-    if (time === undefined) continue
-    const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank: own.bank } as const
-    const found = { ...heading, order, count, publication: undefined }
-    await (forgotten ? book.drop(forgotten, found) : book.note(found))
-  }
-}
-
 /** Tokens in one request. */
 const askedMax = 2_048
 
@@ -147,19 +82,22 @@ const askedMax = 2_048
 const knownStates = ['unknown', 'unsure', 'queued', 'consumed'] as const
 type Known = (typeof knownStates)[number]
 
-/** Asks what happened to tokens. Returns their states in the same order. Throws what asking throws, and `malformed`. */
+/** Asks what happened to tokens of one bank. Returns their states in the same order. Throws what asking throws, and `malformed`. */
 export async function statesAt(
   party: 'bank' | 'auditor',
   parties: Counterparties,
-  { members, own }: WalletHome,
+  home: WalletHome,
   tokens: readonly LooseToken[],
 ): Promise<Known[]> {
+  const { members, own } = home
   const states: Known[] = []
   for (const part of partsOf(tokens, askedMax)) {
     const serials = part.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
     const request = ['POST', '/tokens/state', { serials }] as const
     const reply: { states?: Record<string, unknown> } =
-      party === 'bank' ? await parties.bank(...request) : await parties.auditor(own.auditor, ...request)
+      party === 'bank'
+        ? await parties.bank(issuerOf(home, part), ...request)
+        : await parties.auditor(own.auditor, ...request)
     for (const serial of serials) {
       const state = knownStates.find(known => known === reply.states?.[serial])
       if (!state) throw new MupibError('malformed', `no state of token ${serial} in the answer`)

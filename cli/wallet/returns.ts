@@ -7,7 +7,7 @@ import { limits } from '../../proto/limits.ts'
 import { signPayload } from '../../proto/token.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
-import type { WalletBook } from './book.ts'
+import { issuerOf, type WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { PaymentEntry, ReturnEntry } from './entries.ts'
 import { doubtTokens, statesAt } from './restored.ts'
@@ -63,7 +63,7 @@ export async function dropUsed(home: WalletHome, parties: Counterparties, book: 
 
 function signReturn(home: WalletHome, number: number, of: readonly LooseToken[], time: number): ReturnEntry {
   const tokens = of.map(({ group, index, signature }) => ({ group, index, signature }))
-  const digest = paymentDigest(home.network, { ...returnTo(home.own.bank, time), tokens })
+  const digest = paymentDigest(home.network, { ...returnTo(issuerOf(home, tokens), time), tokens })
   const payment = { time, signature: signPayload(digest, home.key), tokens }
   return { kind: 'return', number, time, digest, payment, refunded: undefined }
 }
@@ -81,7 +81,7 @@ async function usedOf<T extends LooseToken>(
 /**
  * Ends a payment whose auditor has ended without a final answer: nobody can use it any more. Signs its tokens back to
  * the bank, because spending them elsewhere would be charged if the auditor had used them. If the bank has paid for
- * all of them, they are spent. Throws what asking the bank throws, and `bad_config`.
+ * all of them, they are spent. Throws what asking the bank throws.
  */
 export async function endPayment(
   home: WalletHome,
@@ -90,7 +90,6 @@ export async function endPayment(
   entry: PaymentEntry,
 ): Promise<PaymentEntry> {
   const { digest, payment } = entry
-  book.checkBank(entry)
   if ((await usedOf(home, parties, payment.tokens)).size === payment.tokens.length) {
     const claim: PaymentEntry = { ...entry, state: 'claim' }
     await book.note(claim, { type: 'spend', to: digest, tokens: payment.tokens })
@@ -98,7 +97,7 @@ export async function endPayment(
   }
   const ended: PaymentEntry = { ...entry, state: 'declined' }
   // U6: the original wallet may have got them back, and spent them through another auditor
-  if (entry.time <= (book.store.restoration()?.restoredAt ?? 0)) {
+  if (book.surenessOf(entry.time) === 'unchecked') {
     await book.note(ended, { type: 'doubt', tokens: payment.tokens, from: digest })
     return ended
   }
@@ -113,15 +112,15 @@ export async function endPayment(
 }
 
 /** Returns how many tokens the bank refunded. To the bank, the same bytes are the same return. */
-async function sendReturn(parties: Counterparties, { payment }: ReturnEntry): Promise<number> {
-  const reply = await parties.bank<{ refundedTokens?: unknown }>('POST', '/returns', returnToJson(payment))
+async function sendReturn(parties: Counterparties, bank: string, { payment }: ReturnEntry): Promise<number> {
+  const reply = await parties.bank<{ refundedTokens?: unknown }>(bank, 'POST', '/returns', returnToJson(payment))
   const refunded = Number(reply.refundedTokens)
   if (!Number.isSafeInteger(refunded) || refunded < 0 || refunded > payment.tokens.length)
     throw new MupibError('malformed', 'the bank does not say how many tokens it refunded')
   return refunded
 }
 
-/** Sends a return and stores its result. Throws what asking the bank throws, and `bad_config`. */
+/** Sends a return and stores its result. Throws what asking the bank throws. */
 export async function finishReturn(
   home: WalletHome,
   parties: Counterparties,
@@ -129,10 +128,9 @@ export async function finishReturn(
   entry: ReturnEntry,
 ): Promise<ReturnEntry> {
   const { digest, payment } = entry
-  book.checkBank(entry)
   let refunded: number
   try {
-    refunded = await sendReturn(parties, entry)
+    refunded = await sendReturn(parties, book.bankOf(entry), entry)
   } catch (error) {
     // The bank refuses a whole return for one used token, which would leave the others returning for ever.
     const used = toMupibError(error).code === 'conflict' && (await usedOf(home, parties, payment.tokens))

@@ -16,8 +16,8 @@
 //    out. The same holds for tokens that become free or arrive through something begun before it. Only the bank's
 //    word ends an unchecked token, and the user may return it whatever the auditor says.
 // U7 A token arrives once, and all tokens of a publication agree in what they share, whatever the bank sends.
-// U8 A wallet spends and returns only tokens of the bank that it names now. Those of a former one stay as they are,
-//    and so do its open orders and returns.
+// U8 A wallet spends and returns only tokens of the bank that it names now. Those of a former one stay as they are.
+//    What is open with a former one is finished there.
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { assert, MupibError } from '../../proto/errors.ts'

@@ -8,7 +8,7 @@ import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { type ErrorCode, MupibError } from '../../proto/errors.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
@@ -18,16 +18,14 @@ import { toMupibError } from '../shared/errors.ts'
 import { informationDigest, type PaymentInformation } from '../shared/information.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { type PresentedPayment, paymentDigest, presentedToJson, userPaymentToJson } from '../shared/payment.ts'
-import { Turn } from '../shared/turn.ts'
 import { WalletBook } from './book.ts'
 import { Counterparties, type KnownVendor } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
-import { orderName } from './order-names.ts'
-import { checkRestored, findOrders, refuseOldCopy } from './restored.ts'
+import { Orders } from './orders.ts'
+import { checkRestored, refuseOldCopy } from './restored.ts'
 import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
 import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
 import { type Restoration, WalletStore } from './store.ts'
-import { checkWithdrawn, groupAfter } from './withdrawn.ts'
 
 export interface WalletSettings {
   /** Name of the bank that issues its tokens. */
@@ -62,15 +60,6 @@ export interface Outcome<T extends Entry = Entry> {
 
 const defaultDeadlineMs = 120_000
 
-/** Errors with which a bank refuses an order for good. It also does so by saying that it has refunded one. */
-const orderRefusals: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
-  'insufficient_funds',
-  'no_account',
-  'blocked',
-  'too_large',
-  'bad_input',
-])
-
 /** A vendor's answer. Only the statements in it are trusted. */
 interface VendorReply {
   readonly authorization?: unknown
@@ -83,10 +72,8 @@ export class Wallet {
   readonly book: WalletBook
   readonly #parties: Counterparties
   readonly #news: MemberNews
+  readonly #orders: Orders
   readonly #ending = new AbortController()
-  /** Withdrawals are stored one after the other, so that each is compared with all before it. */
-  readonly #receiving = new Turn()
-  readonly #finding = new Turn()
   #isCurrent: Promise<void> | undefined
   /** Entries in progress, by number; nothing else works on them meanwhile. */
   readonly #busy = new Map<number, Promise<Outcome>>()
@@ -98,6 +85,7 @@ export class Wallet {
     // one for each call in progress
     setMaxListeners(0, this.#ending.signal)
     this.#parties = new Counterparties(home, this.#ending.signal)
+    this.#orders = new Orders(home, book, this.#parties, news)
   }
 
   /** Opens the store. Open entries wait for `recover`. Throws what opening a store throws, `not_admitted`. */
@@ -128,56 +116,10 @@ export class Wallet {
    * that was sent stays open for `recover`.
    */
   async withdraw(count: number): Promise<Withdrawal> {
-    const entry: Withdrawal = {
-      kind: 'withdrawal',
-      number: this.book.nextNumber(),
-      time: Date.now(),
-      bank: this.home.own.bank,
-      order: orderName(Date.now(), this.home.seed),
-      count,
-      publication: undefined,
-    }
-    await this.book.note(entry)
-    const outcome = await this.#once(entry, () => this.#takeOrder(entry, true))
+    const entry = await this.#orders.begin(count)
+    const outcome = await this.#once(entry, () => this.#orders.take(entry, true))
     if (outcome.problem) throw outcome.problem
     return outcome.entry
-  }
-
-  async #takeOrder(entry: Withdrawal, isNew = false): Promise<Withdrawal> {
-    const { order, count } = entry
-    const bank = this.book.bankOf(entry)
-    if (!isNew && this.home.members.hasEnded('bank', bank)) {
-      await this.book.drop(entry)
-      throw new MupibError('certificate_dead', `${bank} was removed, and fills no order any more`)
-    }
-    this.book.checkBank(entry)
-    let isUnsent = isNew
-    try {
-      await this.#news.refresh()
-      this.home.members.current('bank', this.home.own.bank, Date.now())
-      isUnsent = false
-      const reply = await this.#parties.bank<Record<string, unknown>>('POST', '/withdrawals', { order, count })
-      const withdrawn = await this.#news.read(() => checkWithdrawn(reply, this.home, count))
-      const { publication, tokens, publishedAt } = withdrawn
-      const done = { ...entry, publication }
-      // a bank can answer a new order with the tokens of an old one
-      const as = this.#surenessOf({ time: Math.min(entry.time, publishedAt) })
-      await this.#receiving.run(() =>
-        this.book.note(done, { type: 'receive', tokens, as }, [
-          this.book.store.putGroup(groupAfter(withdrawn, this.book)),
-        ]),
-      )
-      return done
-    } catch (error) {
-      const { code, fields } = toMupibError(error)
-      if (isUnsent || orderRefusals.has(code) || fields.refunded === true) await this.book.drop(entry)
-      throw error
-    }
-  }
-
-  /** What results from something begun before a restore may have been used by the original wallet (U6). */
-  #surenessOf({ time }: Pick<Entry, 'time'>): 'free' | 'unchecked' {
-    return this.restoration !== undefined && time <= this.restoration.restoredAt ? 'unchecked' : 'free'
   }
 
   /** Does not ask before every payment, because a store can be replaced by an old copy only while it is closed. */
@@ -340,7 +282,7 @@ export class Wallet {
 
   #eventFor(entry: PaymentEntry, type: 'spend' | 'free'): WalletEvent {
     const about = { to: entry.digest, tokens: entry.payment.tokens }
-    return type === 'spend' ? { type, ...about } : { type, ...about, as: this.#surenessOf(entry) }
+    return type === 'spend' ? { type, ...about } : { type, ...about, as: this.book.surenessOf(entry.time) }
   }
 
   /**
@@ -352,17 +294,13 @@ export class Wallet {
     mayBeOld = this.restoration !== undefined,
   ): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
     await this.#news.refresh()
-    const repeatsOrder = this.book.openEntries.some(
-      ({ kind, number }) => kind === 'withdrawal' && !this.#busy.has(number),
-    )
-    const find = (): Promise<void> => findOrders(this.#parties, this.home, this.book)
-    const lost =
-      mayBeOld || repeatsOrder ? await this.#finding.run(find).then(() => undefined, toMupibError) : undefined
-    // a bank that has lost its store would fill an order a second time
+    const unasked = await this.#findOrders(mayBeOld)
     const outcomes = await Promise.all(
-      this.book.openEntries.map(entry =>
-        lost && entry.kind === 'withdrawal' ? { entry, problem: lost } : this.#recoverEntry(entry),
-      ),
+      this.book.openEntries.map(entry => {
+        // a bank that has lost its store would fill an order a second time
+        const problem = entry.kind === 'withdrawal' && unasked.get(this.book.bankOf(entry))
+        return problem ? { entry, problem } : this.#recoverEntry(entry)
+      }),
     )
     // the bank was not asked about tokens that have arrived or become free just now
     if (outcomes.length > 0) this.#isCurrent = undefined
@@ -371,13 +309,26 @@ export class Wallet {
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
     const old = mayBeOld ? await this.#checkStore().then(() => undefined, toMupibError) : undefined
     const problem = await this.checkRestored().then(() => undefined, toMupibError)
-    return { outcomes, problem: problem ?? lost ?? old }
+    return { outcomes, problem: problem ?? unasked.get(this.home.own.bank) ?? old }
+  }
+
+  /** Asks the banks of all orders that are to be repeated for their lists. Returns what failed, by bank. */
+  async #findOrders(mayBeOld: boolean): Promise<ReadonlyMap<string, MupibError>> {
+    const { own, members } = this.home
+    const repeated = this.book.openEntries.filter(
+      ({ kind, number }) => kind === 'withdrawal' && !this.#busy.has(number),
+    )
+    const banks = repeated.map(entry => this.book.bankOf(entry)).filter(bank => !members.hasEnded('bank', bank))
+    const failures = new Map<string, MupibError>()
+    for (const bank of new Set([...(mayBeOld ? [own.bank] : []), ...banks]))
+      await this.#orders.find(bank).catch(error => failures.set(bank, toMupibError(error)))
+    return failures
   }
 
   #recoverEntry(entry: Entry): Promise<Outcome> {
     switch (entry.kind) {
       case 'withdrawal':
-        return this.#once(entry, () => this.#takeOrder(entry))
+        return this.#once(entry, () => this.#orders.take(entry))
       case 'payment':
         return this.#recoverPayment(entry)
       case 'return':
@@ -476,7 +427,7 @@ export class Wallet {
 
   /** Returns the account at the bank, according to the bank. */
   account(): Promise<Record<string, unknown>> {
-    return this.#parties.bank('GET', '/account')
+    return this.#parties.bank(this.home.own.bank, 'GET', '/account')
   }
 
   /** Returns the newest entries, newest first. */

@@ -28,7 +28,12 @@ const fail = (why: string): never => {
 }
 
 /** Checks a bank's reply to an order of `count` tokens. Throws `malformed`, `bad_proof`, `refused`, `not_admitted`. */
-export function checkWithdrawn(reply: Record<string, unknown>, home: WalletHome, count: number): Withdrawn {
+export function checkWithdrawn(
+  reply: Record<string, unknown>,
+  home: WalletHome,
+  count: number,
+  name = home.own.bank,
+): Withdrawn {
   const { publication, tokens: rows, proof } = reply
   if (!Array.isArray(rows) || rows.length !== count) return fail(`not ${count} of them`)
   const read = rows.map((row, i) => {
@@ -41,8 +46,8 @@ export function checkWithdrawn(reply: Record<string, unknown>, home: WalletHome,
   })
   const { group } = read[0]!
   const publishedAt = checkPublication(group, publication, proof, home)
-  const bank = home.members.named('bank', home.own.bank)
-  const { publicKey } = home.members.certificateOf('bank', home.own.bank, group.bank)
+  const bank = home.members.named('bank', name)
+  const { publicKey } = home.members.certificateOf('bank', name, group.bank)
   if (group.value !== bank.tokenValue) fail(`each is worth ${group.value}, not ${bank.tokenValue}`)
   if (!bytesEqual(group.holder, home.key.publicKey)) fail('they are of another holder')
   const network = bytesOfHex(home.network)

@@ -8,7 +8,7 @@ export const shopBugs: readonly PlantedBug[] = [
   bug(
     'refunded-order-kept',
     'a wallet keeps an order open for ever that the ledger has refused and the bank refunded',
-    change('cli/wallet/wallet.ts', 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
+    change('cli/wallet/orders.ts', 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
   ),
   bug(
     'sale-waits-for-removed-auditor',

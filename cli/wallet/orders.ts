@@ -1,0 +1,144 @@
+// A wallet's orders of tokens: stored before they are sent, and repeated until their bank has filled or refused them.
+import { type ErrorCode, MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
+import { FieldReader } from '../shared/config.ts'
+import { toMupibError } from '../shared/errors.ts'
+import type { MemberNews } from '../shared/member-news.ts'
+import { Turn } from '../shared/turn.ts'
+import type { WalletBook } from './book.ts'
+import type { Counterparties } from './counterparties.ts'
+import type { Entry, Withdrawal } from './entries.ts'
+import { orderedAt, orderName } from './order-names.ts'
+import { doubtTokens } from './restored.ts'
+import type { WalletHome } from './wallet.ts'
+import { checkWithdrawn, groupAfter } from './withdrawn.ts'
+
+/** Errors with which a bank refuses an order for good. It also does so by saying that it has refunded one. */
+const orderRefusals: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'insufficient_funds',
+  'no_account',
+  'blocked',
+  'too_large',
+  'bad_input',
+])
+
+interface ListedOrder {
+  readonly order: string
+  readonly count: number
+  readonly publication: number
+  /** The bank found its tokens on the ledger after the loss of its store, and has given it a new name. */
+  readonly isRecovered: boolean
+}
+
+/** Reads the bank's list of orders. Throws `malformed`. */
+export function readOrders(reply: unknown): ListedOrder[] {
+  const listed = new FieldReader(reply, "the bank's orders", 'malformed').array('orders', Number.MAX_SAFE_INTEGER)
+  return listed.map(value => {
+    const fields = new FieldReader(value, 'an order', 'malformed')
+    return {
+      order: fields.hex('order', 16),
+      count: fields.integer('count', 1, limits.publicationTokens),
+      publication: fields.integer('publication', 0, Number.MAX_SAFE_INTEGER),
+      isRecovered: fields.boolean('recovered', false),
+    }
+  })
+}
+
+export class Orders {
+  readonly #home: WalletHome
+  readonly #book: WalletBook
+  readonly #parties: Counterparties
+  readonly #news: MemberNews
+  /** Withdrawals are stored one after the other, so that each is compared with all before it. */
+  readonly #receiving = new Turn()
+  readonly #finding = new Turn()
+
+  constructor(home: WalletHome, book: WalletBook, parties: Counterparties, news: MemberNews) {
+    this.#home = home
+    this.#book = book
+    this.#parties = parties
+    this.#news = news
+  }
+
+  /** Stores a new order for the wallet's present bank. */
+  async begin(count: number): Promise<Withdrawal> {
+    const { own, seed } = this.#home
+    const time = Date.now()
+    const heading = { kind: 'withdrawal', number: this.#book.nextNumber(), time, bank: own.bank } as const
+    const entry = { ...heading, order: orderName(time, seed), count, publication: undefined }
+    await this.#book.note(entry)
+    return entry
+  }
+
+  /** Sends an order and receives its tokens. Throws why that failed; the order stays open unless that is for good. */
+  async take(entry: Withdrawal, isNew = false): Promise<Withdrawal> {
+    const [home, book] = [this.#home, this.#book]
+    const { order, count } = entry
+    const bank = book.bankOf(entry)
+    if (!isNew && home.members.hasEnded('bank', bank)) {
+      await book.drop(entry)
+      throw new MupibError('certificate_dead', `${bank} was removed, and fills no order any more`)
+    }
+    let isUnsent = isNew
+    try {
+      await this.#news.refresh()
+      home.members.current('bank', bank, Date.now())
+      isUnsent = false
+      const reply = await this.#parties.bank<Record<string, unknown>>(bank, 'POST', '/withdrawals', { order, count })
+      const withdrawn = await this.#news.read(() => checkWithdrawn(reply, home, count, bank))
+      const { publication, tokens, publishedAt } = withdrawn
+      const done = { ...entry, publication }
+      // a bank can answer a new order with the tokens of an old one
+      const as = book.surenessOf(Math.min(entry.time, publishedAt))
+      await this.#receiving.run(() =>
+        book.note(done, { type: 'receive', tokens, as }, [book.store.putGroup(groupAfter(withdrawn, book))]),
+      )
+      return done
+    } catch (error) {
+      const { code, fields } = toMupibError(error)
+      if (isUnsent || orderRefusals.has(code) || fields.refunded === true) await book.drop(entry)
+      throw error
+    }
+  }
+
+  /**
+   * Stores orders that a bank knows and the wallet does not, as open ones. One that the wallet named itself since its
+   * last restore shows that the store is an old copy. A recovered one takes the place of an open order that the bank has
+   * forgotten and would charge for again; without such an order, it too counts as a sign of an old copy. Throws what asking throws.
+   */
+  find(bank: string): Promise<void> {
+    return this.#finding.run(() => this.#find(bank))
+  }
+
+  async #find(bank: string): Promise<void> {
+    const book = this.#book
+    const { members, own, seed } = this.#home
+    const orders = readOrders(await this.#parties.bank(bank, 'GET', '/withdrawals'))
+    const known = new Set<string>()
+    for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
+      if (entry.kind === 'withdrawal') known.add(entry.order)
+    const { certificates } = members.named('bank', bank)
+    const listed = new Set(orders.map(({ order }) => order))
+    for (const { order, count, publication, isRecovered } of orders) {
+      // a backup has tokens without the orders that brought them
+      const hasTokens = certificates.some(({ fingerprint }) => book.store.group(fingerprint, publication))
+      if (known.has(order) || hasTokens) continue
+      const namedAt = orderedAt(order, seed) ?? 0
+      // whoever saw an order that the bank refused can send it again, so that one says nothing about the store
+      const wasRefused = namedAt > 0 && book.store.wasRefused(order)
+      const isForgotten = (entry: Entry): entry is Withdrawal =>
+        entry.kind === 'withdrawal' && book.bankOf(entry) === bank && entry.count === count && !listed.has(entry.order)
+      const forgotten = isRecovered ? book.openEntries.find(isForgotten) : undefined
+      // or a bank that the user has left could still keep the wallet from paying
+      if (bank !== own.bank && !forgotten) continue
+      // the name of a recovered order no longer tells when it was made
+      const isNewer = isRecovered ? !forgotten : namedAt > (book.store.restoration()?.restoredAt ?? 0)
+      if (isNewer && !wasRefused) await doubtTokens(book)
+      const time = wasRefused ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
+      if (time === undefined) continue
+      const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank: bank } as const
+      const found = { ...heading, order, count, publication: undefined }
+      await (forgotten ? book.drop(forgotten, found) : book.note(found))
+    }
+  }
+}
