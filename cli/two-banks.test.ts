@@ -99,15 +99,17 @@ describe('a wallet that names another bank (U8)', () => {
     expect(wallet.balance()).toMatchObject({ open: 1, tokens: 4 })
   })
 
-  it('drops an open order if the former one has ended', async () => {
+  it('gives up open orders and returns if the former one has ended', async () => {
     await world.scriptedAuditor()
     const wallet = await world.wallet('alice')
+    await wallet.withdraw(2)
     world.address('bank', 'http://127.0.0.1:1')
     await expect(wallet.withdraw(6)).rejects.toMatchObject({ code: 'unreachable' })
+    await wallet.returnTokens()
     await ended('bank', second)
     const next = await moved(wallet, 'bank-2')
     await next.recover()
-    expect(next.book.openEntries).toEqual([])
+    expect(next.balance()).toMatchObject({ open: 0, totals: { lost: 2 } })
   })
 
   it('gives the tokens of a payment whose auditor has ended back to the former one', async () => {

@@ -128,9 +128,11 @@ export async function finishReturn(
   entry: ReturnEntry,
 ): Promise<ReturnEntry> {
   const { digest, payment } = entry
-  let refunded: number
+  const bank = book.bankOf(entry)
+  let refunded = 0
   try {
-    refunded = await sendReturn(parties, book.bankOf(entry), entry)
+    // a bank that was removed gets no verdict any more, and nobody takes its tokens
+    if (!home.members.hasEnded('bank', bank)) refunded = await sendReturn(parties, bank, entry)
   } catch (error) {
     // The bank refuses a whole return for one used token, which would leave the others returning for ever.
     const used = toMupibError(error).code === 'conflict' && (await usedOf(home, parties, payment.tokens))
