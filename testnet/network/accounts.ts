@@ -1,4 +1,4 @@
-// Accounts of a local network's parties at its bank, opened in the operator's name: for auditors with the money from which they pay vendors.
+// Accounts of a local network's parties at its banks, opened in the operators' names: for auditors with the money from which they pay vendors.
 
 import { openBankHome } from '../../cli/bank/home.ts'
 import { identityOf, readOwnCertificate } from '../../cli/shared/actor-home.ts'
@@ -12,23 +12,26 @@ const auditorFloat = 10n ** 12n
 
 type Party = Pick<Actor, 'kind' | 'certificateFile'>
 
-/** The bank's service, called as its operator. */
-export function bankOperator(network: NetworkFiles): ReturnType<typeof ownService> {
-  const { base } = serviceNamed(network.servicesFile, network.bank.name, 'bank')
-  return ownService(identityOf(openBankHome(network.dir)), base)
+/** A bank's service, called as its operator. The default is the first bank. */
+export function bankOperator(network: NetworkFiles, { name, folder } = network.bank): ReturnType<typeof ownService> {
+  return ownService(identityOf(openBankHome(folder)), serviceNamed(network.servicesFile, name, 'bank').base)
 }
 
-/** Opens the parties' accounts; safe to repeat. */
+/** Opens the parties' accounts at every bank; safe to repeat. */
 export async function openAccounts(network: NetworkFiles, parties: readonly Party[]): Promise<void> {
-  const call = bankOperator(network)
-  for (const { kind, certificateFile } of parties) {
-    const certificate = readOwnCertificate(certificateFile)
-    const opened = await call<{ account: { key: string } }>('POST', '/accounts', {
-      certificate: certificateToText(certificate),
-    })
-    if (kind !== 'auditor') continue
-    // a member with a new key keeps the account of its first one
-    const account = opened.account.key
-    await call('POST', '/deposits', { account, amount: auditorFloat, reference: `float of ${certificate.name}` })
+  for (const bank of network.banks) {
+    const call = bankOperator(network, bank)
+    for (const party of parties) await openAccount(call, party)
   }
+}
+
+async function openAccount(call: ReturnType<typeof ownService>, { kind, certificateFile }: Party): Promise<void> {
+  const certificate = readOwnCertificate(certificateFile)
+  const opened = await call<{ account: { key: string } }>('POST', '/accounts', {
+    certificate: certificateToText(certificate),
+  })
+  if (kind !== 'auditor') return
+  // a member with a new key keeps the account of its first one
+  const account = opened.account.key
+  await call('POST', '/deposits', { account, amount: auditorFloat, reference: `float of ${certificate.name}` })
 }

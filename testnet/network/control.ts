@@ -103,7 +103,7 @@ export async function killUnder(folder: string): Promise<number[]> {
 export async function stopNetwork(network: NetworkFiles): Promise<ReadonlyMap<string, Ending>> {
   const endings = new Map<string, Ending>()
   const relay = network.relay ? [network.relay] : []
-  for (const group of [network.vendors, network.auditors, [network.bank], [...network.validators, ...relay]]) {
+  for (const group of [network.vendors, network.auditors, network.banks, [...network.validators, ...relay]]) {
     const processes = listProcesses()
     await Promise.all(group.map(async actor => endings.set(actor.name, await stopActor(actor, processes))))
   }

@@ -39,8 +39,8 @@ export interface NetworkOptions {
   readonly trustModel?: TrustModel
   /** ρ: what auditors withhold of a payment, in basis points. */
   readonly withholding?: number
-  /** Name of the bank; default `bank`. */
-  readonly bank?: string
+  /** Names of the banks; default `bank`. Auditors and vendors name one after the other as their own. */
+  readonly banks?: readonly string[]
   /** Names of the auditors; the first one is the users' own. */
   readonly auditors?: readonly string[]
   /** Those of the auditors that get only a folder: they are not in genesis, have no account and are not started. */
@@ -61,6 +61,8 @@ export interface NetworkOptions {
   readonly timeoutMs?: number
   /** How long tokens can be spent, in milliseconds. Auditors then have as long to settle them, and again to redeem them. */
   readonly tokenLifeMs?: number
+  /** How long a payment may run at most, in milliseconds. A restored wallet waits as long. */
+  readonly paymentMs?: number
 }
 
 /** One party of the network with its certificate, and its key unless it keeps that to itself. */
@@ -75,7 +77,7 @@ interface NetworkIdentity {
   readonly genesis: Genesis
   readonly authority: Party
   readonly validators: readonly Party[]
-  readonly bank: Party
+  readonly banks: readonly Party[]
   readonly auditors: readonly Party[]
   readonly clientAuditors: readonly Party[]
   readonly vendors: readonly Party[]
@@ -84,6 +86,7 @@ interface NetworkIdentity {
 const defaultBlockSize = 100
 /** A fifth, as in table 2 of the first paper. */
 const defaultWithholding = 2_000
+const defaultBanks: readonly string[] = ['bank']
 const defaultAuditors: readonly string[] = ['auditor']
 /** Dispute window that a local vendor asks for, in milliseconds: short, so that one can watch a channel end. */
 const localWindowMs = 5_000
@@ -179,23 +182,24 @@ async function createIdentity(options: NetworkOptions): Promise<NetworkIdentity>
   const issueAll = (names: readonly string[], role: PartyKind): Promise<Party[]> =>
     Promise.all(names.map(name => issue(name, role)))
   const validators = await issueAll(options.validators, 'validator')
-  const bank = await issue('bank', 'bank')
+  const banks = await issueAll(options.banks ?? defaultBanks, 'bank')
   const auditors = await issueAll(options.auditors ?? defaultAuditors, 'auditor')
   const clientAuditors = await issueAll(options.clientAuditors ?? [], 'auditor')
   const vendors = await issueAll(options.vendors ?? [], 'vendor')
   const founders = auditors.filter(({ name }) => !options.newcomers?.includes(name))
   const members = [
-    { party: bank, tokenValue: options.tokenValue ?? 1n },
+    ...banks.map(party => ({ party, tokenValue: options.tokenValue ?? 1n })),
     ...[...founders, ...clientAuditors].map(party => ({ party, tokenValue: 0n })),
   ]
-  const { timeoutMs, tokenLifeMs } = options
+  const { timeoutMs, tokenLifeMs, paymentMs } = options
   const timing = {
     ...localTiming(validators.length),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(tokenLifeMs === undefined ? {} : { settlementMs: tokenLifeMs }),
+    ...(paymentMs === undefined ? {} : { paymentMs }),
   }
   const genesis = genesisOf(authority, validators, members, { name: 'local', time: now, timing, limits: defaultLimits })
-  return { genesis, authority, validators, bank, auditors, clientAuditors, vendors }
+  return { genesis, authority, validators, banks, auditors, clientAuditors, vendors }
 }
 
 /** Writes the certificate of a party into a folder, and its key, if it is known, for its owner only. */
@@ -225,7 +229,9 @@ export function actorConfig(
   if (kind === 'validator' && options.relay) peers.peers = `${shared}/${peersFileBehindRelay(name)}`
   if (kind === 'validator') return { ...common, ...peers, listen: listening.listen, ...http, logLevel: 'info' }
   const client = { ...common, certificate: 'certificate.pem', services: `${shared}/services.json`, ...http }
-  const bank = options.bank ?? 'bank'
+  const { banks = defaultBanks } = options
+  const place = (kind === 'vendor' ? options.vendors : options.auditors)?.indexOf(name) ?? 0
+  const bank = banks[Math.max(0, place) % banks.length]
   switch (kind) {
     case 'bank': {
       const { tokenLifeMs: ms } = options
@@ -251,7 +257,7 @@ function writeFolders(network: NetworkFiles, identity: NetworkIdentity, options:
   writeParty(network.authorityFolder, identity.authority)
   for (const { certificate } of identity.vendors) keepIssued({ folder: network.authorityFolder }, 'vendor', certificate)
   for (const client of identity.clientAuditors) writeParty(path.join(network.clientsFolder, client.name), client)
-  const parties = [...identity.validators, identity.bank, ...identity.auditors, ...identity.vendors]
+  const parties = [...identity.validators, ...identity.banks, ...identity.auditors, ...identity.vendors]
   network.actors.forEach((actor, index) => {
     const { node, http } = ports.get(actor.name)!
     const listening = { listen: [`/ip4/127.0.0.1/tcp/${node}`], http: { host: '127.0.0.1', port: http } }
@@ -286,8 +292,9 @@ function writeRelay(network: NetworkFiles, relay: Actor, { http, links }: Ports)
   }
 }
 
-const namesIn = ({ validators, auditors, vendors, relay, byzantine, seed }: NetworkOptions): NetworkNames => ({
+const namesIn = ({ validators, banks, auditors, vendors, relay, byzantine, seed }: NetworkOptions): NetworkNames => ({
   validators,
+  banks: banks ?? defaultBanks,
   auditors: auditors ?? defaultAuditors,
   vendors: vendors ?? [],
   relay: relay === true,

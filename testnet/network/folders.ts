@@ -32,9 +32,11 @@ export interface Actor {
 
 export const defaultVendors = 2
 
-/** Names of the processes that a network is made of, beside its one bank. */
+/** Names of the processes that a network is made of. */
 export interface NetworkNames {
   readonly validators: readonly string[]
+  /** Left out, there is one, called `bank`. */
+  readonly banks?: readonly string[]
   readonly auditors: readonly string[]
   readonly vendors: readonly string[]
   /** True where a relay stands between the validators. */
@@ -69,7 +71,9 @@ export interface NetworkFiles {
   /** Keys of auditors that no process runs. */
   readonly clientsFolder: string
   readonly validators: readonly Actor[]
+  /** The first of the banks. */
   readonly bank: Actor
+  readonly banks: readonly Actor[]
   /** The first of the auditors. */
   readonly auditor: Actor
   readonly auditors: readonly Actor[]
@@ -78,7 +82,7 @@ export interface NetworkFiles {
   readonly relay: Actor | undefined
   readonly byzantine: Byzantine
   readonly seed: number
-  /** Validators first, then bank, auditors and vendors, and the relay, which has no key, at the end. */
+  /** Validators first, then banks, auditors and vendors, and the relay, which has no key, at the end. */
   readonly actors: readonly Actor[]
 }
 
@@ -138,7 +142,7 @@ export function networkFiles(dir: string, names: NetworkNames): NetworkFiles {
   const byzantine = names.byzantine ?? {}
   const seed = names.seed ?? 1
   const validators = names.validators.map(name => validatorAt(root, name, byzantine, seed))
-  const bank = actorAt(root, 'bank', 'bank', 'bank')
+  const banks = (names.banks ?? ['bank']).map(name => actorAt(root, name, 'bank', name))
   const auditors = names.auditors.map(name => actorAt(root, name, 'auditor', name))
   const vendors = names.vendors.map(name => actorAt(root, name, 'vendor', path.join('vendors', name)))
   const relay = names.relay
@@ -154,14 +158,15 @@ export function networkFiles(dir: string, names: NetworkNames): NetworkFiles {
     usersFolder: path.join(root, 'users'),
     clientsFolder: path.join(root, 'clients'),
     validators,
-    bank,
+    bank: banks[0]!,
+    banks,
     auditor: auditors[0]!,
     auditors,
     vendors,
     relay,
     byzantine,
     seed,
-    actors: [...validators, bank, ...auditors, ...vendors, ...(relay ? [relay] : [])],
+    actors: [...validators, ...banks, ...auditors, ...vendors, ...(relay ? [relay] : [])],
   }
 }
 
@@ -193,29 +198,45 @@ export function openNetwork(dir: string): NetworkFiles {
       hint: 'start one with "mupib testnet up", or name its directory with --dir',
     })
   const file = networkFileOf(path.resolve(dir))
-  const { version, validators, auditors, vendors, relay, byzantine, seed } = readJson(
-    file,
-    'bad_config',
-  ) as Partial<NetworkFile>
+  const {
+    version,
+    validators,
+    banks = ['bank'],
+    auditors,
+    vendors,
+    relay,
+    byzantine,
+    seed,
+  } = readJson(file, 'bad_config') as Partial<NetworkFile>
   if (
     version !== 2 ||
     !areNames(validators) ||
+    !areNames(banks) ||
     !areNames(auditors) ||
     !areNames(vendors) ||
     !areAdversaries(byzantine ?? {}) ||
-    validators.length * auditors.length === 0
+    validators.length * banks.length * auditors.length === 0
   )
     throw new MupibError('bad_config', `${file} does not list the network's processes`, {
       hint: 'remove the directory and start a new network',
     })
   const others = { relay: relay === true, byzantine: byzantine ?? {}, seed: seed ?? 1 }
-  return networkFiles(dir, { validators, auditors, vendors, ...others })
+  return networkFiles(dir, { validators, banks, auditors, vendors, ...others })
 }
 
 const namesOf = (actors: readonly Actor[]): string[] => actors.map(({ name }) => name)
 
-const namesIn = ({ validators, auditors, vendors, relay, byzantine, seed }: NetworkFiles): Required<NetworkNames> => ({
+const namesIn = ({
+  validators,
+  banks,
+  auditors,
+  vendors,
+  relay,
+  byzantine,
+  seed,
+}: NetworkFiles): Required<NetworkNames> => ({
   validators: namesOf(validators),
+  banks: namesOf(banks),
   auditors: namesOf(auditors),
   vendors: namesOf(vendors),
   relay: relay !== undefined,

@@ -162,7 +162,7 @@ async function writeFolders(founders: readonly Founder[], dir: string, limits: G
   for (const [founder, party] of parties) {
     const folder = path.join(dir, founder.name)
     writeParty(folder, party)
-    writeJson(path.join(folder, 'config.json'), actorConfig(founder.role, '.', listeningOf(founder), { bank }))
+    writeJson(path.join(folder, 'config.json'), actorConfig(founder.role, '.', listeningOf(founder), { banks: [bank] }))
     writeShared(folder)
     writeAtomic(path.join(folder, `mupib-${founder.name}.service`), systemdUnit(founder))
   }

@@ -24,9 +24,11 @@ import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 
 /** How to bring a network up. One that was made before keeps what it has; other numbers of validators and ports are refused. */
-export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'bank' | 'auditors' | 'vendors'> {
+export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'banks' | 'auditors' | 'vendors'> {
   /** How many validators. */
   readonly validators?: number
+  /** How many banks. */
+  readonly banks?: number
   /** How many auditors. */
   readonly auditors?: number
   /** How many vendors, or their names. */
@@ -69,19 +71,22 @@ const defaultValidators = 4
 /** Its ports and sockets grow with the square of this; what is larger is for measuring, not for breaking. */
 const relayedValidatorsMax = 31
 
-/** Names of so many parties of a kind, numbered from 1; the first auditor has no number. */
+/** Names of so many parties of a kind, numbered from 1; the first bank and the first auditor have no number. */
 export const numbered = (word: string, count: number): string[] =>
-  Array.from({ length: count }, (_, index) => (word === 'auditor' && index === 0 ? word : `${word}-${index + 1}`))
+  Array.from({ length: count }, (_, index) =>
+    ['bank', 'auditor'].includes(word) && index === 0 ? word : `${word}-${index + 1}`,
+  )
 
 /** Processes that start at the same time: more would only make each wait longer for the few cores. */
 const startedTogether = 6
 
-function networkOptions({ validators, auditors, vendors, relay, clients, ...same }: UpOptions): NetworkOptions {
+function networkOptions({ validators, banks, auditors, vendors, relay, clients, ...same }: UpOptions): NetworkOptions {
   const names = validatorNames(validators ?? defaultValidators)
   return {
     ...same,
     validators: names,
     relay: relay === true && names.length > 1 && names.length <= relayedValidatorsMax,
+    banks: numbered('bank', banks ?? 1),
     auditors: numbered('auditor', auditors ?? 1),
     vendors:
       typeof vendors === 'object' ? vendors : numbered('vendor', clients === false ? 0 : (vendors ?? defaultVendors)),
@@ -107,7 +112,8 @@ async function takeFolder(dir: string): Promise<Unlock> {
 async function openOrCreate(dir: string, options: UpOptions, progress: Progress): Promise<NetworkFiles> {
   if (!networkExists(dir)) {
     const made = networkOptions(options)
-    const clients = `a bank, ${made.auditors!.length} auditor(s) and ${made.vendors!.length} vendor(s)`
+    const banks = made.banks!.length > 1 ? `${made.banks!.length} banks` : 'a bank'
+    const clients = `${banks}, ${made.auditors!.length} auditor(s) and ${made.vendors!.length} vendor(s)`
     progress(`making keys, certificates and genesis of ${made.validators.length} validators, ${clients} in ${dir}`)
     return createNetwork(dir, made)
   }
@@ -303,7 +309,7 @@ async function startNetwork(
     await startAll(network, [...relays, ...network.validators], progress, signal, onStarted)
     introduceValidators(network, processes)
     if (options.clients !== false) {
-      await startServices(network, [network.bank], progress, signal, onStarted)
+      await startServices(network, network.banks, progress, signal, onStarted)
       const parties = [...network.auditors, ...network.vendors].filter(({ name }) => !options.newcomers?.includes(name))
       await openAccounts(network, parties)
       await startServices(network, parties, progress, signal, onStarted)
