@@ -226,7 +226,13 @@ export type Seen =
   | { readonly type: 'promised'; readonly node: string; readonly payments: number; readonly lacking: readonly string[] }
   | { readonly type: 'money'; readonly money: MoneySeen }
   /** The bank kept what was left of a publication. Auditors have so long after its expiry to redeem what was spent. */
-  | { readonly type: 'kept'; readonly publication: number; readonly time: number; readonly redemptionMs: number }
+  | {
+      readonly type: 'kept'
+      readonly bank: string
+      readonly publication: number
+      readonly time: number
+      readonly redemptionMs: number
+    }
   /** Who made purchases, with the key in hex. Honest users have real wallets. */
   | { readonly type: 'user'; readonly user: string; readonly key: string; readonly isHonest: boolean }
   /** An auditor noticed something about a payment that may prove misconduct, named by its kind. `faults` are the reasons of invalid tokens. */

@@ -29,10 +29,10 @@ const signedDuration = z
 
 const share = z.number().min(0).max(1)
 
-/** v1 … v31, bank, auditor, auditor-2 …, vendor-1 …, till, client-1 …; `leader` is the leader of the moment, `validators` and `all` stand for many. */
+/** v1 … v31, bank, bank-2, auditor, auditor-2 …, vendor-1 …, till, client-1 …; `leader` is the leader of the moment, `validators` and `all` stand for many. */
 const target = z
   .string()
-  .regex(/^(v\d+|bank|auditor(-\d+)?|vendor-\d+|till|client-\d+|leader|validators|all)$/, 'a process, such as v1')
+  .regex(/^(v\d+|bank(-2)?|auditor(-\d+)?|vendor-\d+|till|client-\d+|leader|validators|all)$/, 'a process, such as v1')
 const validator = z.string().regex(/^(v\d+|leader)$/, 'a validator, such as v1, or leader')
 const targets = z.union([target.transform(name => [name]), z.array(target).min(1)])
 const validators = z.union([validator.transform(name => [name]), z.array(validator).min(1)])
@@ -47,7 +47,12 @@ const links = z
   .default('all')
 
 const party = (names: RegExp, others: string) =>
-  z.strictObject({ member: z.string().regex(names, `bank, auditor, auditor-2, or ${others}, such as vendor-1`) })
+  z.strictObject({
+    member: z.string().regex(names, `bank, bank-2, auditor, auditor-2, or ${others}, such as vendor-1`),
+  })
+
+/** For a fault that has no options. */
+const plain = z.strictObject({}).transform(() => ({}))
 
 /** What is broken, by name; exactly one in each fault. */
 const actions = {
@@ -94,8 +99,10 @@ const actions = {
   ioError: z.strictObject({ nodes: targets }),
   oldSnapshot: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
   wipe: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
-  restartWallets: z.strictObject({}).transform(() => ({})),
-  oldWallet: z.strictObject({}),
+  restartWallets: plain,
+  oldWallet: plain,
+  /** Backups are made when it begins, and restored when it ends. */
+  restoreWallets: plain,
   // clocks
   clockSkew: z.strictObject({ nodes: targets, by: signedDuration }),
   clockJump: z.strictObject({ nodes: targets, by: signedDuration }),
@@ -108,16 +115,22 @@ const actions = {
     perSecond: z.number().int().min(1).default(200),
   }),
   revoke: party(
-    /^(bank|auditor(-2)?|flooder|vendor-\d+|till|client-\d+|user-1)$/,
+    /^((bank|auditor)(-2)?|flooder|vendor-\d+|till|client-\d+|user-1)$/,
     'a vendor, the till, a client or user-1',
   ),
   /** Another certificate for the same key, with which the member is started again. */
-  renew: party(/^(bank|auditor(-2)?|vendor-\d+|till|client-\d+)$/, 'a vendor, the till or a client').extend({
+  renew: party(/^((bank|auditor)(-2)?|vendor-\d+|till|client-\d+)$/, 'a vendor, the till or a client').extend({
     /** It expires after this time. Left out, after a month. */
     validFor: duration.optional(),
   }),
   /** The member is admitted with a new key, and started again with it. */
-  admit: party(/^(bank|auditor(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
+  admit: party(/^((bank|auditor)(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
+  /** The party names the other bank, and its own one again when the fault ends. */
+  changeBank: z.strictObject({
+    party: z.string().regex(/^(users|auditor(-\d+)?|vendor-\d+|till)$/, 'users, an auditor, a vendor or the till'),
+  }),
+  /** Honest users name the next auditor, and their own one again when the fault ends. */
+  changeAuditor: plain,
   /** The authority ends an auditor's membership for good. */
   remove: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
   /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
@@ -183,6 +196,8 @@ const byzantine = z
 const network = z
   .strictObject({
     validators: z.number().int().min(1).max(limits.validators).default(4),
+    /** Everybody has an account at each of them, and names one as its own. */
+    banks: z.number().int().min(1).max(2).default(1),
     auditors: z.number().int().min(1).max(4).default(1),
     /** The view timeout. */
     timeout: duration.default(1_000),
@@ -195,6 +210,8 @@ const network = z
     processors: z.number().int().min(1).max(128).optional(),
     /** How long tokens can be spent; they expire after twice that time, and the bank keeps the money after three times. Left out, weeks. */
     tokenLife: duration.optional(),
+    /** How long a payment may run at most. Whoever has lost a store waits as long for what it may lack. */
+    paymentTime: duration.default(600_000),
     /** Validators that are adversaries from the start, and what they do. */
     byzantine,
   })

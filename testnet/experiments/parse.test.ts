@@ -47,7 +47,9 @@ expect: {verdicts: {01: 3, 11: 4}}
     )
     expect(manifest.network).toEqual({
       validators: 7,
+      banks: 1,
       auditors: 1,
+      paymentTime: 600_000,
       timeout: 1_500,
       delay: 0,
       jitter: 0,
@@ -70,8 +72,8 @@ expect: {verdicts: {01: 3, 11: 4}}
       'keys that are like none',
       'network: {peers: 4, x: 1}',
       [
-        '1:11 network.peers: is no key that is known here (one of validators, auditors, timeout, delay, jitter, kilobytesPerSecond, processors, tokenLife, byzantine)',
-        '1:21 network.x: is no key that is known here (one of validators, auditors, timeout, delay, jitter, kilobytesPerSecond, processors, tokenLife, byzantine)',
+        '1:11 network.peers: is no key that is known here (one of validators, banks, auditors, timeout, delay, jitter, kilobytesPerSecond, processors, tokenLife, paymentTime, byzantine)',
+        '1:21 network.x: is no key that is known here (one of validators, banks, auditors, timeout, delay, jitter, kilobytesPerSecond, processors, tokenLife, paymentTime, byzantine)',
       ],
     ],
     [
@@ -230,6 +232,14 @@ expect: {verdicts: {01: 3, 11: 4}}
         '2:42 load.cheats.twoVendors: needs two vendors and two auditors (write "auditors: 2" under network, and "vendors: 2" or more under load)',
       ],
     ],
+    [
+      'a change of bank where there is one, and a deadline that no wallet would set',
+      'network: {paymentTime: 5s}\nload: {deadline: 6s}\nfaults:\n  - changeBank: {party: users}',
+      [
+        '2:18 load.deadline: is longer than a payment may run (write 5s or less, or lengthen network.paymentTime)',
+        '4:17 faults[0].changeBank: needs two banks (write "banks: 2" under network)',
+      ],
+    ],
   ])('tells of %s', (_, text, problems) => {
     expect(told(text)).toEqual(problems)
   })
@@ -281,6 +291,9 @@ test('an experiment written as a file reads as the same experiment', () => {
     revoke: '{member: auditor}',
     oldWallet: '{}',
     restartWallets: '{}',
+    restoreWallets: '{}',
+    changeBank: '{party: users}',
+    changeAuditor: '{}',
     remove: '{member: auditor-2}',
     renew: '{member: bank}',
     admit: '{member: auditor}',
@@ -291,7 +304,7 @@ test('an experiment written as a file reads as the same experiment', () => {
   const every = (name: string): string => (name === 'join' ? '' : 'every: 2500ms, ')
   const faults = actionNames.map(name => `  - {at: 1s, for: 2s, ${every(name)}${name}: ${parts[name] ?? nodes}}`)
   const manifest = parseManifest(
-    `${head}about: |\n  Two\n  lines.\nnetwork: {auditors: 2, byzantine: {v4: silent}}\nexpect: {verdicts: {00: 1, 01: 2}, recoversIn: 4s}\nfaults:\n${faults.join('\n')}\n`,
+    `${head}about: |\n  Two\n  lines.\nnetwork: {banks: 2, auditors: 2, byzantine: {v4: silent}}\nexpect: {verdicts: {00: 1, 01: 2}, recoversIn: 4s}\nfaults:\n${faults.join('\n')}\n`,
     'some.yaml',
   )
   expect(manifest.faults.map(({ action }) => action)).toEqual(actionNames)

@@ -26,6 +26,7 @@ function namesIn(value: unknown, path: Path): Named[] {
 
 function namedBy(fault: Fault, at: number): Named[] {
   const path = ['faults', at, fault.action]
+  if ('party' in fault && fault.party !== 'users') return [{ path: [...path, 'party'], names: [fault.party] }]
   if (!('member' in fault)) return namesIn(fault, path)
   // every load has these, but they are no processes
   return ['flooder', 'user-1'].includes(fault.member) ? [] : [{ path: [...path, 'member'], names: [fault.member] }]
@@ -35,13 +36,12 @@ const numbered = (name: string, count: number): string[] => Array.from({ length:
 
 /** Everything that a fault may name in this network. */
 function processesOf({ network, load }: Manifest): string[] {
-  const auditors = numbered('auditor-', network.auditors).map(name => (name === 'auditor-1' ? 'auditor' : name))
+  const members = [...numbered('bank-', network.banks), ...numbered('auditor-', network.auditors)]
   const together = ['leader', 'validators', 'all']
   const paying = load.channels ? ['till', ...numbered('client-', load.channels.count)] : []
   return [
     ...numbered('v', network.validators),
-    'bank',
-    ...auditors,
+    ...members.map(name => name.replace(/-1$/, '')),
     ...numbered('vendor-', load.vendors),
     ...paying,
     ...together,
@@ -128,6 +128,13 @@ function newcomersIn(fault: Fault, at: number, newcomers: readonly string[]): Fl
     .map(name => ({ path, message: `${name} has no store to copy before it joins`, hint: 'name other processes' }))
 }
 
+/** Nobody can change to what is not there. */
+function choicesFor({ action }: Fault, at: number, { network }: Manifest): Flaw[] {
+  const kind = action === 'changeBank' ? 'banks' : action === 'changeAuditor' ? 'auditors' : undefined
+  if (kind === undefined || network[kind] > 1) return []
+  return [{ path: ['faults', at, action], message: `needs two ${kind}`, hint: `write "${kind}: 2" under network` }]
+}
+
 function misbehavioursOf({ network, phases }: Manifest): Flaw[] {
   return Object.entries(network.byzantine).flatMap(([node, entry]): Flaw[] => {
     const { name, file, from, options } = misbehaviourOf(entry)
@@ -185,6 +192,12 @@ function cheatsOf({ network, load }: Manifest): Flaw[] {
   return flaws
 }
 
+function deadlineOf({ network, load }: Manifest): Flaw[] {
+  if (load.deadline <= network.paymentTime) return []
+  const hint = `write ${timeText(network.paymentTime)} or less, or lengthen network.paymentTime`
+  return [{ path: ['load', 'deadline'], message: 'is longer than a payment may run', hint }]
+}
+
 function channelsOf({ load: { channels }, expect }: Manifest): Flaw[] {
   const path = ['load', 'channels']
   if (!channels) {
@@ -225,6 +238,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
       ...timesOf(fault, at, manifest.phases.faults),
       ...periodsOf(fault, at),
       ...newcomersIn(fault, at, newcomersOf(manifest)),
+      ...choicesFor(fault, at, manifest),
       ...unknownNames(named, known),
       ...sides(fault, named),
     ]
@@ -233,6 +247,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
     ...adversariesOf(manifest),
     ...misbehavioursOf(manifest),
     ...cheatsOf(manifest),
+    ...deadlineOf(manifest),
     ...channelsOf(manifest),
     ...faults,
   ]

@@ -175,7 +175,7 @@ export class CheatingShopper extends Shopper {
   }
 
   held({ isConsumed, isExpired }: TokensGone): { free: number; pledged: number } {
-    const serials = [...this.#withdrawn].map(serialOf)
+    const serials = [...this.#withdrawn].map(token => serialOf(this.home, token))
     return { free: serials.filter(serial => !isConsumed(serial) && !isExpired(serial)).length, pledged: 0 }
   }
 

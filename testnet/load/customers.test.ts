@@ -9,7 +9,14 @@ test('creates many users in batches, and no more after a failure', () =>
   inScratch('customers', async folder => {
     const files = await createNetwork(join(folder, 'net'), { validators: ['v1'] })
     const down = () => Promise.reject(new Error('down'))
-    const market = { files, tokenValue: 1n, bank: down, auditor: down, auditors: new Map() }
+    const market = {
+      files,
+      tokenValue: 1n,
+      bank: down,
+      auditor: down,
+      banks: new Map([['bank', down]]),
+      auditors: new Map(),
+    }
     const plans = Array.from({ length: 40 }, (_, at) => ({ name: `u${at}`, purchases: [], isHonest: true, tokens: 1 }))
     await expect(openCustomers(market, plans, 1_000)).rejects.toThrow('down')
     expect(readdirSync(files.usersFolder).length).toBeLessThan(plans.length)

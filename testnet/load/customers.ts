@@ -20,6 +20,8 @@ export interface CustomerPlan {
   readonly money?: bigint
   /** An honest user pays through the first of these, a cheat through all of them. Default: the network's first. */
   readonly auditors?: readonly string[]
+  /** Default: the network's first. */
+  readonly bank?: string
 }
 
 /** Returns the users of a trace, each with as many tokens as it needs. Throws `bad_input` for an impossible price. */
@@ -45,8 +47,9 @@ export async function openCustomers(
 ): Promise<Customer[]> {
   const opened: Customer[] = []
   const open = async (plan: CustomerPlan): Promise<Customer> => {
-    const { name, purchases, isHonest, tokens, startsEmpty, money = 0n, auditors } = plan
-    const home = await openUser(market, name, money + BigInt(tokens) * market.tokenValue, auditors?.[0])
+    const { name, purchases, isHonest, tokens, startsEmpty, money = 0n, auditors, bank } = plan
+    const chosen = { ...(bank !== undefined && { bank }), ...(auditors && { auditor: auditors[0]! }) }
+    const home = await openUser(market, name, money + BigInt(tokens) * market.tokenValue, chosen)
     const options: ShopperOptions = { deadlineMs, ...(money > 0n ? { order: tokens } : {}) }
     const shopper = await (isHonest ? WalletShopper.open(home, options) : CheatingShopper.open(home, options, auditors))
     opened.push({ shopper, purchases })

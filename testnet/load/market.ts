@@ -1,4 +1,4 @@
-// A running network as loads use it: creates users with money, and calls the bank and the auditors as their operators.
+// A running network as loads use it: creates users with money, and calls the banks and the auditors as their operators.
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
@@ -12,7 +12,7 @@ import { serviceNamed } from '../../cli/shared/services.ts'
 import { openVendorHome, type VendorHome } from '../../cli/vendor/home.ts'
 import { openWalletHome } from '../../cli/wallet/home.ts'
 import { createWallet } from '../../cli/wallet/operations.ts'
-import type { WalletHome } from '../../cli/wallet/wallet.ts'
+import type { WalletHome, WalletSettings } from '../../cli/wallet/wallet.ts'
 import { readGenesis } from '../../node/config.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { assert } from '../../proto/errors.ts'
@@ -27,7 +27,9 @@ export interface Market {
   readonly files: NetworkFiles
   /** Value of a token in minor units. */
   readonly tokenValue: bigint
-  /** Calls the bank as its operator. */
+  /** Calls each bank as its operator, by name. */
+  readonly banks: ReadonlyMap<string, Operator>
+  /** Calls the first bank. */
   readonly bank: Operator
   /** Calls each auditor as its operator, by name. */
   readonly auditors: ReadonlyMap<string, Operator>
@@ -52,32 +54,34 @@ const auditorOperator = ({ servicesFile }: NetworkFiles, { name, folder }: Actor
 export function openMarket(files: NetworkFiles): Market {
   const bank = readGenesis(files.genesisFile).members.find(({ role }) => role === 'bank')
   assert(bank, 'a local network has a bank')
-  const auditors = new Map(
-    files.auditors.map(actor => [actor.name, withPresentKey(actor, () => auditorOperator(files, actor))]),
-  )
-  const auditor = auditors.get(files.auditor.name)!
+  const operators = (actors: readonly Actor[], connect: typeof auditorOperator): Map<string, Operator> =>
+    new Map(actors.map(actor => [actor.name, withPresentKey(actor, () => connect(files, actor))]))
+  const [banks, auditors] = [operators(files.banks, bankOperator), operators(files.auditors, auditorOperator)]
   return {
     files,
     tokenValue: bank.tokenValue,
-    bank: withPresentKey(files.bank, () => bankOperator(files)),
+    banks,
+    bank: banks.get(files.bank.name)!,
     auditors,
-    auditor,
+    auditor: auditors.get(files.auditor.name)!,
   }
 }
 
-/** Opens a user's account with money, and creates its wallet if it has none. The default auditor is the first. */
+/** Opens a user's account with this money at every bank, and creates its wallet if it has none. */
 export async function openUser(
-  { files, bank }: Market,
+  { files, banks }: Market,
   name: string,
   money: bigint,
-  auditor?: string,
+  chosen: Partial<WalletSettings> = {},
 ): Promise<WalletHome> {
   const configFile = path.join(files.usersFolder, name, 'config.json')
-  if (!statOf(configFile)) await createWallet(files.dir, name, auditor === undefined ? {} : { auditor })
+  if (!statOf(configFile)) await createWallet(files.dir, name, chosen)
   const home = openWalletHome(files.dir, name)
-  await bank('POST', '/accounts', { certificate: certificateToText(home.certificate) })
-  const reference = `load ${randomBytes(8).toString('hex')} of ${name}`
-  await bank('POST', '/deposits', { account: toHex(home.key.publicKey), amount: money, reference })
+  for (const bank of banks.values()) {
+    await bank('POST', '/accounts', { certificate: certificateToText(home.certificate) })
+    const reference = `load ${randomBytes(8).toString('hex')} of ${name}`
+    await bank('POST', '/deposits', { account: toHex(home.key.publicKey), amount: money, reference })
+  }
   return home
 }
 

@@ -151,7 +151,7 @@ class Sequence {
     )
     return {
       record,
-      spent: tokens.map(token => ({ serial: serialOf(token), payload: payment.digest, verdict: undefined })),
+      spent: tokens.map(token => ({ serial: serialOf(home, token), payload: payment.digest, verdict: undefined })),
     }
   }
 

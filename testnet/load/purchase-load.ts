@@ -55,7 +55,8 @@ export class PurchaseLoad {
   private constructor(market: Market, rates: LoadRates, options: PurchaseLoadOptions) {
     this.#market = market
     this.#rates = rates
-    this.#options = { ...options, auditors: [...market.auditors.keys()], tokenValue: market.tokenValue }
+    const { banks, auditors, tokenValue } = market
+    this.#options = { ...options, banks: [...banks.keys()], auditors: [...auditors.keys()], tokenValue }
     this.#random = new SeededRandom(options.seed)
   }
 

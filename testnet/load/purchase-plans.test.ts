@@ -5,6 +5,7 @@ import type { Purchase } from './trace/trace.ts'
 
 const options = {
   vendors: ['news', 'music'],
+  banks: ['bank'],
   auditors: ['auditor', 'auditor-2'],
   newcomers: [],
   tokenValue: 5n,

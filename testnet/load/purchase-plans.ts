@@ -21,6 +21,7 @@ export interface PurchaseRates {
 /** What the plans need to know of the network. */
 export interface PlanOptions {
   readonly vendors: readonly string[]
+  readonly banks: readonly string[]
   readonly auditors: readonly string[]
   /** Those of the auditors that are no members yet. Only cheats name them, because no wallet would. */
   readonly newcomers: readonly string[]
@@ -100,7 +101,7 @@ function* purchasesOf(
 
 /** Returns an experiment's users, each with endless purchases. Times are milliseconds since the load began. */
 export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: string): CustomerPlan[] {
-  const { newcomers, tokenValue, seconds, seed } = options
+  const { banks, newcomers, tokenValue, seconds, seed } = options
   const auditors = options.auditors.filter(auditor => !newcomers.includes(auditor))
   const random = new SeededRandom(seed)
   return groupsOf(rates).flatMap(group =>
@@ -116,6 +117,8 @@ export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: s
         isHonest,
         tokens: Math.min(orderMax, needed),
         money: BigInt(100 * needed) * tokenValue,
+        // auditors settle at the banks in their order, so tokens come to an auditor of another bank
+        bank: banks[(place + 1) % banks.length]!,
         auditors: [
           ...auditors.map((_, at) => auditors[(place + at) % auditors.length]!),
           ...(isHonest ? [] : newcomers),

@@ -2,6 +2,7 @@
 // waits only for timers and services, so it also runs in virtual time.
 import { setMaxListeners } from 'node:events'
 import { basename, dirname } from 'node:path'
+import { serialText } from '../../cli/shared/serial.ts'
 import type { WalletHome } from '../../cli/wallet/wallet.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -49,6 +50,9 @@ export interface TokensGone {
 /** Why the outcome of a payment is unknown although its auditor has approved it. */
 export const noReceipt = 'no_receipt'
 
+/** Why the outcome of a payment is unknown to a wallet that was restored from an earlier backup. */
+export const notInBackup = 'not_in_backup'
+
 /** Pause between two queries about an open payment, in milliseconds. */
 export const againMs = 500
 /** How long after a payment's deadline to wait for a final answer, in milliseconds. */
@@ -64,8 +68,9 @@ export function unlessBug(error: unknown): MupibError {
 export const refusalIn = (error: MupibError): string | undefined =>
   error.code === 'refused' ? `vendor: ${String(error.fields.reason ?? error.code)}` : undefined
 
-/** Returns a token's serial as checkers write it. A local network has one bank. */
-export const serialOf = ({ group, index }: LooseToken): string => `bank-${group.publication}-${index}`
+/** Returns a token's serial as checkers write it. */
+export const serialOf = ({ members }: WalletHome, { group, index }: LooseToken): string =>
+  serialText(members, group.bank, group.publication, index)
 
 /** Returns how many tokens a price takes. Throws `bad_input` if it is not a multiple of a token's value. */
 export function tokensFor({ price, item }: Purchase, tokenValue: bigint): number {

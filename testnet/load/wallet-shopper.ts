@@ -4,13 +4,15 @@ import { dirname } from 'node:path'
 import { atMost } from '../../cli/shared/timers.ts'
 import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../cli/wallet/entries.ts'
 import { openWalletHome } from '../../cli/wallet/home.ts'
-import { type Outcome, Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
+import { backUp } from '../../cli/wallet/operations.ts'
+import { Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
 import {
   againMs,
   lastWordMs,
   noReceipt,
+  notInBackup,
   type Payment,
   refusalIn,
   Shopper,
@@ -40,7 +42,7 @@ export class WalletShopper extends Shopper {
   #restarting: Promise<void> | undefined
   #recovery: Promise<unknown> | undefined
   /** How far the last recovery came with each open entry. */
-  #recovered: readonly Outcome[] = []
+  #recovered: Awaited<ReturnType<Wallet['recover']>> | undefined
 
   private constructor(wallet: Wallet, options: ShopperOptions) {
     super(wallet.home, options)
@@ -52,14 +54,30 @@ export class WalletShopper extends Shopper {
   }
 
   /** Closes the wallet in the middle of its work and opens it again, as between two commands. */
-  restart(): Promise<void> {
+  restart(meanwhile?: (folder: string) => unknown): Promise<void> {
+    const folder = dirname(this.home.store)
     const reopen = async (): Promise<void> => {
       await this.wallet.close()
-      this.wallet = await Wallet.open({ home: openWalletHome(dirname(this.home.store)) })
+      await meanwhile?.(folder)
+      this.wallet = await Wallet.open({ home: openWalletHome(folder) })
+      this.#recovered = undefined
       this.#restarting = undefined
     }
-    this.#restarting ??= reopen()
-    return this.#restarting
+    return this.#withWallet(() => (this.#restarting = reopen()))
+  }
+
+  /** Writes a backup to a new file. */
+  async backUp(file: string): Promise<void> {
+    await this.#withWallet(wallet => backUp(wallet, file, undefined))
+  }
+
+  /** Recovers until a restored wallet has found its orders and knows what became of every token, or the shopper closes. */
+  checkRestored(): Promise<void> {
+    const isUnsure = (): boolean =>
+      this.#recovered === undefined ||
+      this.#recovered.problem !== undefined ||
+      this.wallet.book.tokensIn('unchecked').length > 0
+    return this.#recoverWhile(() => this.#restarting !== undefined || (!!this.wallet.restoration && isUnsure()))
   }
 
   #withWallet<T>(work: (wallet: Wallet) => Promise<T>): Promise<T> {
@@ -69,7 +87,7 @@ export class WalletShopper extends Shopper {
   protected get free(): number {
     const deadline = Date.now() + this.options.deadlineMs
     let count = 0
-    for (const { state, group } of this.wallet.book.tokens.values())
+    for (const { state, group } of this.wallet.book.usable)
       if (state.kind === 'free' && group.payBy > deadline) count += 1
     return count
   }
@@ -91,9 +109,10 @@ export class WalletShopper extends Shopper {
     const { entry, problem } = await this.#withWallet(wallet => wallet.pay({ vendor, item, price, deadlineMs }))
     const refused = problem && refusalIn(problem)
     const last = refused === undefined ? await this.#lastWordOn(entry) : entry
+    const latencyMs = performance.now() - start
+    if (!last) return { payment: entry.digest, result: 'unknown', reason: notInBackup, waited: false, latencyMs }
     const { state, digest, authorization, payment } = last
     const refusal = isSwindled(last) ? 'swindled' : refused
-    const latencyMs = performance.now() - start
     if (behaviour === 'replay' && state === 'delivered') await sellAgain(this.home, payment).catch(unlessBug)
     const isDeclined = state === 'declined' || refusal !== undefined
     return {
@@ -105,8 +124,8 @@ export class WalletShopper extends Shopper {
     }
   }
 
-  /** Waits until a payment is closed, the shopper closes or the time is up. Returns its latest entry. */
-  async #lastWordOn(entry: PaymentEntry): Promise<PaymentEntry> {
+  /** Waits until a payment is closed, the shopper closes or the time is up. Returns its latest entry, unless that was lost. */
+  async #lastWordOn(entry: PaymentEntry): Promise<PaymentEntry | undefined> {
     const since = performance.now()
     const { signal } = this.leaving
     let latest = entry
@@ -114,7 +133,9 @@ export class WalletShopper extends Shopper {
     while (isOpen(latest) && !signal.aborted && Date.now() < endsAt) {
       await atMost(endsAt - Date.now(), this.#recover())
       while (this.#restarting !== undefined) await this.#restarting
-      latest = this.wallet.book.store.entry(entry.number) as PaymentEntry
+      const stored = this.wallet.book.store.entry(entry.number)
+      if (stored?.kind !== 'payment' || stored.digest !== entry.digest) return undefined
+      latest = stored
       if (isOpen(latest)) await pauseAfter(since, signal)
     }
     return latest
@@ -144,10 +165,14 @@ export class WalletShopper extends Shopper {
   }
 
   /** Recovers until none of these entries is open, or the shopper closes. By default all, including what a crash left. */
-  async settle(isMeant: (entry: Entry) => boolean = () => true): Promise<void> {
+  settle(isMeant: (entry: Entry) => boolean = () => true): Promise<void> {
+    return this.#recoverWhile(() => this.wallet.book.openEntries.some(isMeant))
+  }
+
+  async #recoverWhile(isNeeded: () => boolean): Promise<void> {
     const since = performance.now()
     const { signal } = this.leaving
-    while (this.wallet.book.openEntries.some(isMeant) && !signal.aborted) {
+    while (isNeeded() && !signal.aborted) {
       await this.#recover()
       await pauseAfter(since, signal)
     }
@@ -155,10 +180,10 @@ export class WalletShopper extends Shopper {
 
   /** Runs one recovery for everybody who asks for it at the same time. */
   #recover(): Promise<unknown> {
-    this.#recovery ??= this.#withWallet(wallet => wallet.recover())
-      .then(({ outcomes }) => {
-        this.#recovered = outcomes
-      })
+    this.#recovery ??= this.#withWallet(async wallet => {
+      const recovered = await wallet.recover()
+      if (wallet === this.wallet) this.#recovered = recovered
+    })
       .catch(unlessBug)
       .finally(() => {
         this.#recovery = undefined
@@ -170,7 +195,7 @@ export class WalletShopper extends Shopper {
   unfinished(): string[] {
     const open = this.wallet.book.openEntries.filter(entry => !isSwindled(entry))
     return open.map(({ kind, number }) => {
-      const problem = this.#recovered.find(({ entry }) => entry.number === number)?.problem
+      const problem = this.#recovered?.outcomes.find(({ entry }) => entry.number === number)?.problem
       return `${kind} ${number} of ${this.name}${problem ? ` (${problem.code}: ${problem.message})` : ''}`
     })
   }
@@ -180,9 +205,10 @@ export class WalletShopper extends Shopper {
   }
 
   held({ isConsumed, isExpired, isFilled }: TokensGone): { free: number; pledged: number } {
-    const held = [...this.wallet.book.tokens.values()].filter(token => !isExpired(serialOf(token)))
+    const { home, book } = this.wallet
+    const held = [...book.tokens.values()].filter(token => !isExpired(serialOf(home, token)))
     const free = held.filter(({ state }) => state.kind === 'free').length
-    const pledged = held.filter(token => token.state.kind !== 'free' && !isConsumed(serialOf(token))).length
+    const pledged = held.filter(token => token.state.kind !== 'free' && !isConsumed(serialOf(home, token))).length
     const unfetched = this.openOrders.reduce((sum, { order, count }) => sum + (isFilled(order) ? count : 0), 0)
     return { free, pledged: pledged + unfetched }
   }

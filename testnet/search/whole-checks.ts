@@ -388,13 +388,13 @@ const claimsChecked: Checker = run => {
 /** I6: auditors have their time to redeem spent tokens before the bank keeps what is left. */
 const keptInTime: Checker = run => {
   const inquiry = new Inquiry('I6', 'the bank keeps the money of unspent tokens when auditors have had their time')
-  const expiries = new Map<number, number>()
-  for (const { kind, number, expiry } of eventsOf(run, 'record'))
-    if (kind === 'publication' && expiry !== undefined) expiries.set(number, expiry)
-  for (const { publication, time, redemptionMs } of eventsOf(run, 'kept')) {
+  const expiries = new Map<string, number>()
+  for (const { kind, signer, number, expiry } of eventsOf(run, 'record'))
+    if (kind === 'publication' && expiry !== undefined) expiries.set(`${signer}-${number}`, expiry)
+  for (const { bank, publication, time, redemptionMs } of eventsOf(run, 'kept')) {
     inquiry.checked += 1
-    const earlyMs = (expiries.get(publication) ?? 0) + redemptionMs - time
-    if (earlyMs > 0) inquiry.broken(`the bank keeps what is left of publication ${publication} ${earlyMs} ms too early`)
+    const earlyMs = (expiries.get(`${bank}-${publication}`) ?? 0) + redemptionMs - time
+    if (earlyMs > 0) inquiry.broken(`${bank} keeps what is left of publication ${publication} ${earlyMs} ms too early`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'publication'))
   return inquiry.finding()

@@ -92,8 +92,10 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
+    // these need another network, and have a test below, or a seed in whole-system.test.ts
+    const elsewhere = ['join', 'remove', 'restoreWallets', 'changeBank', 'changeAuditor']
     const notGiven = ['littleHeap', 'noDescriptors']
-    expect([...given, 'join', 'remove', ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
+    expect([...given, ...elsewhere, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
   })
 
   it('also for a cheat that orders tokens from a bank with a new certificate', async () => {
@@ -114,6 +116,21 @@ describe('every rule holds in spite of faults', () => {
     expect(broken(seen)).toEqual([])
     expect(seen.history).toContainEqual(expect.objectContaining({ user: 'auditor-2-user-1', outcome: 'delivered' }))
     expect(seen.history).toContainEqual(expect.objectContaining({ kind: 'tokenBlock', signer: 'auditor-2' }))
+  })
+
+  it('also when a user goes to the other bank and the other auditor, and back', async () => {
+    const seen = await run({
+      network: { banks: 2, auditors: 2 },
+      load: { users: 1, rate: 20, probes: 0 },
+      faults: [{ changeBank: { party: 'users' } }, { changeAuditor: {} }],
+    })
+    expect(broken(seen)).toEqual([])
+    const consumers = seen.history.flatMap(event =>
+      event.type === 'record'
+        ? (event.consumed ?? []).map(serial => `${event.signer} ${serial.replace(/-\d+-\d+$/, '')}`)
+        : [],
+    )
+    expect(new Set(consumers)).toEqual(new Set(['auditor bank-2', 'auditor-2 bank']))
   })
 
   it.for(Object.entries(faults))('of %s', async ([, group]) => {

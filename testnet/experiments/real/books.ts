@@ -7,6 +7,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { Market, Operator } from '../../load/market.ts'
 import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
 import type { WalletShopper } from '../../load/wallet-shopper.ts'
+import { actorNamed } from '../../network/folders.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
 import type { MoneySeen, Seen } from '../history.ts'
@@ -16,6 +17,7 @@ const answerLimitMs = 15_000
 const flushLimitMs = 20_000
 
 interface BankRow {
+  readonly bank: string
   readonly publication: number
   /** In ISO 8601. */
   readonly expiry: string
@@ -26,6 +28,7 @@ interface BankRow {
 }
 
 interface Reconciled {
+  readonly unchecked: readonly { readonly reason: string }[]
   readonly checks: readonly {
     readonly check: string
     readonly expected: string
@@ -69,9 +72,11 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
   return flushed.every(isThrough => isThrough)
 }
 
-async function filledOrders({ bank }: Market, users: readonly WalletShopper[]): Promise<Set<string>> {
+async function filledOrders({ banks }: Market, users: readonly WalletShopper[]): Promise<Set<string>> {
   const waiting = users.filter(({ openOrders }) => openOrders.length > 0)
-  const statements = await Promise.all(waiting.map(({ key }) => bank<StatementOfJson>('GET', `/statement/${key}`)))
+  const statements = await Promise.all(
+    waiting.flatMap(({ key }) => [...banks.values()].map(bank => bank<StatementOfJson>('GET', `/statement/${key}`))),
+  )
   const rows = statements.flatMap(statement => statement.rows)
   const isRefunded = (order: string): boolean =>
     rows.some(row => row.kind === 'refund' && row.reference.endsWith(order))
@@ -79,23 +84,41 @@ async function filledOrders({ bank }: Market, users: readonly WalletShopper[]): 
 }
 
 async function abandonedTokens({ auditors }: Market, users: readonly WalletShopper[]): Promise<string[]> {
-  const left = users.filter(({ home }) => !auditors.has(home.own.auditor))
-  const payments = (await Promise.all(left.map(user => user.payments()))).flat()
-  return payments.flatMap(({ state, payment }) => (eventOf(state) === 'spend' ? payment.tokens.map(serialOf) : []))
+  const abandonedBy = async (user: WalletShopper): Promise<string[]> =>
+    (await user.payments())
+      .filter(({ state, payment }) => eventOf(state) === 'spend' && !auditors.has(payment.auditor))
+      .flatMap(({ payment }) => payment.tokens.map(token => serialOf(user.wallet.home, token)))
+  return (await Promise.all(users.map(abandonedBy))).flat()
 }
 
-/** Asks bank and auditors for their books. Throws where one of them does not answer. */
+async function issuedBy([bank, call]: readonly [string, Operator]): Promise<BankRow[]> {
+  const books = await atMost(answerLimitMs, call<{ outstandingTokens: BankRow[] }>('GET', '/books'))
+  if (!books) throw new MupibError('timeout', `${bank} does not show its books`)
+  return books.outstandingTokens.map(row => ({ ...row, bank }))
+}
+
+/** Has an auditor hold its books against those of its banks and of the vendors. */
+async function accountsOf({ files }: Market, auditor: string, signal: AbortSignal): Promise<MoneySeen['books']> {
+  const dir = auditor === files.auditor.name ? files.dir : actorNamed(files, auditor).folder
+  const { output, errors } = await runProgram(['auditor', 'books', '--reconcile', '--dir', dir, '--json'], signal)
+  const { checks, unchecked } = output === '' ? { checks: [], unchecked: [] } : (JSON.parse(output) as Reconciled)
+  if (checks.length === 0 || unchecked.length > 0)
+    throw new MupibError('unreachable', `${auditor} cannot reconcile: ${unchecked[0]?.reason ?? errors}`)
+  return checks.map(({ check, expected, found, faults: [fault] }) => {
+    return { name: `${check} (${auditor})`, left: expected, right: found, fault }
+  })
+}
+
+/** Asks banks and auditors for their books. Throws where one of them does not answer. */
 export async function readBooks(
   network: Market,
   users: readonly WalletShopper[],
   signal: AbortSignal,
 ): Promise<BooksSeen> {
-  const { files } = network
-  const books = await atMost(answerLimitMs, network.bank<{ outstandingTokens: BankRow[] }>('GET', '/books'))
-  if (!books) throw new MupibError('timeout', 'the bank does not show its books')
-  const args = ['auditor', 'books', '--reconcile', '--dir', files.dir, '--json']
-  const { output } = await runProgram(args, signal)
-  const { checks } = output === '' ? { checks: [] } : (JSON.parse(output) as Reconciled)
+  const issued = (await Promise.all([...network.banks].map(issuedBy))).flat()
+  const accounts = (
+    await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, signal)))
+  ).flat()
   const insurance = await Promise.all(
     [...network.auditors].map(async ([name, auditor]) => {
       const { decided } = await auditor<AuditorBooks>('GET', '/books')
@@ -110,11 +133,8 @@ export async function readBooks(
       }
     }),
   )
-  const accounts = checks.map(({ check, expected, found, faults: [fault] }) => {
-    return { name: check, left: expected, right: found, fault }
-  })
   const [filled, abandoned] = await Promise.all([filledOrders(network, users), abandonedTokens(network, users)])
-  return { issued: books.outstandingTokens, filled, abandoned, accounts, insurance }
+  return { issued, filled, abandoned, accounts, insurance }
 }
 
 interface ShownBlock {
@@ -161,7 +181,9 @@ export function countMoney(
   holders: readonly Shopper[],
 ): MoneySeen {
   const sum = (of: (row: BankRow) => number): number => issued.reduce((total, row) => total + of(row), 0)
-  const expired = new Set(issued.filter(row => row.expired > 0).map(({ publication }) => `bank-${publication}`))
+  const expired = new Set(
+    issued.filter(row => row.expired > 0).map(({ bank, publication }) => `${bank}-${publication}`),
+  )
   const isBooked = (serial: string): boolean => expired.has(serial.slice(0, serial.lastIndexOf('-')))
   // the bank books a publication only once auditors have had time to redeem
   const unbooked = [...late].filter(serial => !isBooked(serial))

@@ -81,13 +81,15 @@ async function openNetwork(
   { folder, scratch, seed, progress, signal, adversaryCode = {} }: RealOptions,
   cleanups: Cleanup[],
 ): Promise<ChannelNetwork> {
-  const { validators, auditors, timeout, tokenLife } = manifest.network
+  const { validators, banks, auditors, timeout, tokenLife, paymentTime } = manifest.network
   const dir = path.join(scratch, 'network')
   cleanups.push(async () => keepLogs(dir, path.join(folder, 'logs')))
   const vendors = numbered('vendor', manifest.load.vendors)
   const options = {
     validators,
+    banks,
     auditors,
+    paymentMs: paymentTime,
     newcomers: newcomersOf(manifest),
     vendors,
     trustingVendors: trustingOf(vendors),

@@ -59,7 +59,7 @@ export class Field {
   readonly #problems = new Map<string, ErrorCode>()
   readonly #onStart = new Set<(name: string) => void>()
   /** Whose store is no longer what the process left. */
-  readonly #replaced = new Set<string>()
+  readonly replaced = new Set<string>()
   /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
   readonly revoked = new Set<string>()
   /** Auditors that are no members any more, and whose books nobody can read. */
@@ -244,7 +244,7 @@ export class Field {
     if (this.revoked.has(name) && this.#problems.get(name) === 'timeout')
       return new MupibError('certificate_dead', `${name} is revoked`)
     this.#recorder.see({ type: 'life', node: name, state: 'starts', code: undefined })
-    if (!this.isRunning(name) && !this.#replaced.has(name)) await this.inspect?.(name)
+    if (!this.isRunning(name) && !this.replaced.has(name)) await this.inspect?.(name)
     try {
       this.#problems.delete(name)
       await this.#stop(name)
@@ -268,7 +268,7 @@ export class Field {
 
   /** Empties the store of a stopped process; the folder, which may be a mounted disk, stays. */
   wipe(name: string): void {
-    this.#replaced.add(name)
+    this.replaced.add(name)
     const store = this.storeOf(name)
     for (const entry of fs.readdirSync(store)) {
       if (entry !== 'lost+found') fs.rmSync(path.join(store, entry), { recursive: true, force: true })
@@ -328,10 +328,10 @@ export class Field {
     return [...new Set(names)]
   }
 
-  /** Validators, bank, auditors, vendors and clients of channels. */
+  /** Validators, banks, auditors, vendors and clients of channels. */
   get parties(): readonly string[] {
-    const { validators, bank, auditors, vendors } = this.files
-    return [...[...validators, bank, ...auditors, ...vendors].map(({ name }) => name), ...this.#clients]
+    const { validators, banks, auditors, vendors } = this.files
+    return [...[...validators, ...banks, ...auditors, ...vendors].map(({ name }) => name), ...this.#clients]
   }
 
   /** Waits, no longer than the limit, until the validator's state is one of these. */

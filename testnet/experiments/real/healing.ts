@@ -43,20 +43,20 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
 
 /** Waits for new certificates, and does what their parties need if an old store came in between. */
 export async function finishCertifying(context: FaultContext): Promise<void> {
-  const { field, snapshots } = context
+  const { field } = context
   await field.whenCertified()
   for (const name of field.parties) if (field.problem(name) === 'store_behind') await bringBack(context, name)
-  // an old copy of the bank lacks the accounts that were opened since
-  if (snapshots.has('bank') && field.rekeyed.size > 0)
+  // an old copy of a bank lacks the accounts that were opened since
+  if (field.files.banks.some(({ name }) => field.replaced.has(name)) && field.rekeyed.size > 0)
     await openAccounts(field.files, [...field.rekeyed]).catch(unlessBug)
 }
 
 /** An auditor that was started while its bank was away finds out later that its store is old, and ends. */
 export async function finishStoreChecks(context: FaultContext): Promise<void> {
-  const { field, snapshots, lost } = context
+  const { field, lost } = context
   const endsAt = performance.now() + votingLimitMs
   for (const { name } of field.files.auditors) {
-    if (!snapshots.has(name) || lost.has(name) || field.revoked.has(name)) continue
+    if (!field.replaced.has(name) || lost.has(name) || field.revoked.has(name)) continue
     const status = () => field.get<{ readonly isStoreChecked: boolean }>(name, '/status')
     let told = await status()
     for (; told?.isStoreChecked === false && performance.now() < endsAt; told = await status()) await pause(againMs)

@@ -76,6 +76,8 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
     })
   }
   const isFlushed = isDeciding && (await flushAll(marketOf(run)))
+  const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
+  if (!(await atMost(limitMs, checked))) leave('a restored wallet has unchecked tokens')
   if (!(await allCaughtUp(run))) progress('some validators do not catch up')
   await watchRest(run, signal)
   recorder.see({ type: 'phase', phase: 'settled' })
@@ -276,7 +278,7 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
       if (event === 'finding' && finding !== undefined && payload !== undefined)
         recorder.see({ type: 'finding', auditor: name, kind: finding, payment: payload, faults })
       if (event === 'expired' && publication !== undefined && time !== undefined)
-        recorder.see({ type: 'kept', publication, time: Date.parse(time), redemptionMs })
+        recorder.see({ type: 'kept', bank: name, publication, time: Date.parse(time), redemptionMs })
       // its clock may have jumped
       if (event === 'proposal_rejected' && leader === name && !reason?.startsWith('its time'))
         recorder.see({ type: 'bug', node: name, text: `its own proposal is invalid: ${reason}` })

@@ -40,10 +40,10 @@ await shop([{ shopper, purchases: purchases(shopper.name) }], {
   see: ({ result }) => (result === 'unsent' ? pause(retryMs, ending.signal) : undefined),
 })
 await shopper.settle()
-const { book } = shopper.wallet
+const { home, book } = shopper.wallet
 const history = await shopper.wallet.history(1_000_000)
 const report: ShopperReport = {
-  free: book.tokensIn('free').map(serialOf),
+  free: book.tokensIn('free').map(token => serialOf(home, token)),
   delivered: history.flatMap(entry => (entry.kind === 'payment' && entry.state === 'delivered' ? [entry.digest] : [])),
   totals: { ...book.totals },
 }

@@ -8,6 +8,7 @@ import * as clocks from './clocks.ts'
 import { type Begin, type Begun, type FaultContext, Skipped } from './fault.ts'
 import * as floods from './floods.ts'
 import * as links from './links.ts'
+import * as moves from './moves.ts'
 import * as processes from './processes.ts'
 import * as stores from './stores.ts'
 import * as wallets from './wallets.ts'
@@ -18,6 +19,7 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   ...links,
   ...floods,
   ...certificates,
+  ...moves,
   ...processes,
   ...stores,
   ...wallets,

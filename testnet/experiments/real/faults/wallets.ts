@@ -1,17 +1,36 @@
-// Users who interrupt their wallet, or go back to an old copy of it.
+// Users who interrupt their wallet, or go back to a backup or an old copy of it.
 
 import * as fs from 'node:fs'
+import * as path from 'node:path'
 import { atMost } from '../../../../cli/shared/timers.ts'
+import { restoreWallet } from '../../../../cli/wallet/operations.ts'
 import { byAge, tokenName } from '../../../../cli/wallet/rules.ts'
 import { Wallet } from '../../../../cli/wallet/wallet.ts'
 import { copyStore } from '../../../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { unlessBug } from '../../../load/shopper.ts'
+import type { WalletShopper } from '../../../load/wallet-shopper.ts'
 import { type Begin, nothingToEnd } from './fault.ts'
 
 export const restartWallets: Begin<'restartWallets'> = async ({ purchases: { honest } }) => {
   await Promise.all(honest.map(user => user.restart()))
   return { nodes: honest.map(({ name }) => name), text: 'wallets are closed and opened again', end: nothingToEnd }
+}
+
+/** Honest users make backups. When the fault ends they lose their wallets, and go on from those. */
+export const restoreWallets: Begin<'restoreWallets'> = async ({ purchases: { honest }, field, recorder, random }) => {
+  const ending = `-${random.word()}.json`
+  const fileOf = ({ name }: WalletShopper): string => path.join(field.files.dir, name + ending)
+  await Promise.all(honest.map(user => user.backUp(fileOf(user))))
+  const restore = async (user: WalletShopper): Promise<void> => {
+    await user.restart(folder => {
+      fs.rmSync(folder, { recursive: true })
+      return restoreWallet(fileOf(user), folder, field.files.dir, undefined)
+    })
+    user.checkRestored().catch(error => recorder.see({ type: 'bug', node: user.name, text: String(error) }))
+  }
+  const end = async (): Promise<void> => void (await Promise.all(honest.map(restore)))
+  return { nodes: honest.map(({ name }) => name), text: 'wallets go back to a backup', end }
 }
 
 /**
