@@ -81,6 +81,8 @@ export function drawExperiment(seed: number): Manifest {
   const load = { ...manifest.load, swindles: isSwindled ? 0.3 : 0 }
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
   if (seed % 10 === 8) faults.push(...drawPartings(new Random(seed).fork(81), { ...manifest, faults }))
+  if (seed % 10 === 0) return withRestores(new Random(seed).fork(83), { ...manifest, load, faults })
+  if (seed % 10 === 2) return withTwoBanks(new Random(seed).fork(84), { ...manifest, load, faults })
   if (seed % 10 === 7) return withExpiry(new Random(seed).fork(82), { ...manifest, load, faults })
   if (seed % 10 !== 9) return { ...manifest, load, faults }
   const people = drawPeople(new Random(seed).fork(80), manifest)
@@ -90,6 +92,44 @@ export function drawExperiment(seed: number): Manifest {
 }
 
 const once = { lasts: undefined, every: undefined }
+
+/** Returns when a fault begins, and how long it lasts: for a moment, for some payments, or until the faults end. */
+const drawStretch = (random: Random, { phases }: Manifest): Pick<Fault, 'at' | 'lasts' | 'every'> => ({
+  at: random.below(phases.faults >> 1),
+  ...random.pick([once, { lasts: 300, every: undefined }, { lasts: 250, every: 600 }]),
+})
+
+/** Users go back to a backup, or to and fro between auditors. Whoever has lost a store is through with waiting before the run ends. */
+function withRestores(random: Random, manifest: Manifest): Manifest {
+  const { network, load, phases, faults } = manifest
+  // a restored wallet needs a bank and an auditor that are there in the end, and a copy an open wallet
+  if (faults.some(({ action }) => ['revoke', 'oldWallet', 'join'].includes(action)) || load.deadline > 8_000)
+    return manifest
+  const deadline = Math.min(load.deadline, 3_000)
+  const action = network.auditors > 1 && random.chance(0.3) ? 'changeAuditor' : 'restoreWallets'
+  const stretch = drawStretch(random, manifest)
+  const isLosing = !faults.some(({ action }) => action === 'oldSnapshot') && random.chance(0.3)
+  const when = { at: random.below(phases.faults), lasts: 800, every: undefined }
+  const losses: Fault[] = isLosing ? [{ ...when, action: 'wipe', nodes: ['auditor'], rejoin: true }] : []
+  return {
+    ...manifest,
+    network: { ...network, paymentTime: deadline },
+    load: { ...load, deadline },
+    phases: { ...phases, settle: deadline + 1_000 },
+    faults: [...faults, { ...stretch, action }, ...losses],
+  }
+}
+
+/** Faults of the bank hit either of two, and most of the time somebody goes to and fro between them. */
+function withTwoBanks(random: Random, manifest: Manifest): Manifest {
+  const { network, load } = manifest
+  const hit = random.pick(['bank', 'bank-2'])
+  const faults: Fault[] = JSON.parse(JSON.stringify(manifest.faults), (_, value) => (value === 'bank' ? hit : value))
+  const party = random.pick(['users', 'users', 'auditor', load.channels ? 'till' : 'vendor-1'])
+  if (!faults.some(({ action }) => action === 'oldWallet') && random.chance(0.7))
+    faults.push({ ...drawStretch(random, manifest), action: 'changeBank', party })
+  return { ...manifest, network: { ...network, banks: 2 }, faults }
+}
 
 /** Somebody's certificate expires in mid-load, and is renewed too late. */
 function withExpiry(random: Random, manifest: Manifest): Manifest {

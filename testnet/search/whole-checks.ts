@@ -17,15 +17,18 @@ import {
 } from '../experiments/checkers/inquiry.ts'
 import type { Checker, Finding, Run } from '../experiments/history.ts'
 import { floodClient } from '../load/flood-records.ts'
-import { noReceipt } from '../load/shopper.ts'
+import { noReceipt, notInBackup } from '../load/shopper.ts'
 import { thiefClient } from '../load/thief.ts'
 
 /** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
 const numbersOnce: Checker = run => {
   const inquiry = new Inquiry('I7', 'no bank or auditor signs two records under one number')
+  // a lost store's last block may be undecided, so an auditor that finds out late may have used its number again
+  const late = [...eventsOf(run, 'life')].filter(({ state, code }) => state === 'ends' && code === 'store_behind')
+  const excused = [floodClient, ...late.map(({ node }) => node).filter(node => harmedIn(run).has(node))]
   for (const { signer, kind, number, refusal, digest } of eventsOf(run, 'record')) {
     inquiry.checked += 1
-    if (refusal === 'number_used' && signer !== floodClient)
+    if (refusal === 'number_used' && !excused.includes(signer))
       inquiry.broken(`${signer} signed ${kind} ${number} once more: ${brief(digest)} was refused for it`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'record'))
@@ -69,12 +72,14 @@ const exposureBounded: Checker = run => {
   const inquiry = new Inquiry('I6', 'what an auditor delivers before the verdict stays below W')
   const statuses = new Map<string, { w0: number; blockSize: number }>()
   const known = new Map<string, number[]>()
+  const harmed = harmedIn(run)
   for (const { block, signer, number, refusal } of eventsOf(run, 'record')) {
     if (!block || refusal !== undefined) continue
     const { user, tokens, pending, gammaBefore, gammaAfter, w0 } = block
     const status = statuses.get(user) ?? { w0: w0 ?? 0, blockSize: w0 ?? 0 }
     const ofAuditor = known.get(`${signer}/${user}`) ?? []
-    const bound = ofAuditor.at(-2) ?? status.w0
+    // what a lost store had delivered comes on top
+    const bound = (ofAuditor.at(-2) ?? status.w0) * (harmed.has(signer) ? 2 : 1)
     inquiry.checked += 1
     const delivered = tokens - pending
     if (delivered > 0 && delivered >= bound && signer !== thiefClient && signer !== floodClient)
@@ -92,8 +97,10 @@ const exposureBounded: Checker = run => {
 /** I6: whoever has to wait for the verdict gets nothing for tokens that nobody can use. */
 const waitingDecided: Checker = run => {
   const inquiry = new Inquiry('I6', 'a payment that waits for its verdict is delivered only if its tokens are valid')
-  for (const { user, payment, behaviour, outcome, waited } of eventsOf(run, 'payment')) {
-    if (!waited) continue
+  // after the loss of its store, an auditor names the block in every answer that it reads from the ledger
+  const since = isAuditorHarmed(run) ? (phaseAt(run, 'healed') ?? 0) : Number.NEGATIVE_INFINITY
+  for (const { at, latencyMs, user, payment, behaviour, outcome, waited } of eventsOf(run, 'payment')) {
+    if (!waited || at - latencyMs <= since) continue
     inquiry.checked += 1
     if (outcome === 'delivered' && (behaviour === 'altered' || behaviour === 'forged'))
       inquiry.broken(`payment ${brief(payment ?? '')} of ${user} is delivered, although its tokens are ${behaviour}`)
@@ -141,6 +148,8 @@ const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'w
 const harmedIn = (run: Run): ReadonlySet<string> =>
   new Set([...eventsOf(run, 'fault')].flatMap(({ action, nodes }) => (harmsStores.includes(action) ? nodes : [])))
 
+const isAuditorHarmed = (run: Run): boolean => [...harmedIn(run)].some(name => name.startsWith('auditor'))
+
 /** Milliseconds until a till asks an auditor again that was away for long. A user asks the till about as often. */
 const askedAgainMs = 2 * pauses.capMs
 
@@ -153,7 +162,7 @@ const allFinished: Checker = run => {
   const honest = new Set([...eventsOf(run, 'user')].flatMap(({ user, isHonest }) => (isHonest ? [user] : [])))
   const harmed = harmedIn(run)
   // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later
-  const isLost = [...harmed].some(name => name.startsWith('auditor'))
+  const isLost = isAuditorHarmed(run)
   const healedAt = phaseAt(run, 'healed') ?? 0
   const isRemoved = [...eventsOf(run, 'fault')].some(({ action }) => action === 'remove')
   // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
@@ -162,7 +171,7 @@ const allFinished: Checker = run => {
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
     const mayBeLost = at - latencyMs <= healedAt
     if (isLost && mayBeLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
-    if (outcome !== 'unknown') continue
+    if (outcome !== 'unknown' || reason === notInBackup) continue
     // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
     if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue
     isAllTold = false

@@ -12,6 +12,8 @@ test.for([
   [568, 'an auditor is removed while a sale waits for its verdict'],
   [655, 'a consumed token is spent again after its expiry'],
   [90456, 'two commands of the authority overtake each other'],
+  [348600, 'an auditor starts from an old copy while its bank is away'],
+  [352600, 'a restored wallet asks an auditor that has just lost its store'],
 ] as const)('seed %i: %s', async ([seed]) => {
   expect((await runWholeSchedule(seed)).violations).toEqual([])
 })
