@@ -15,6 +15,7 @@ import { closeChannel, openChannel, payChannel } from './channel/operations.ts'
 import { identityOf, type PartyHome } from './shared/actor-home.ts'
 import { writeKeyFile } from './shared/files.ts'
 import { CertificateChecks } from './shared/identity.ts'
+import { MemberNews } from './shared/member-news.ts'
 import type { Output } from './shared/output.ts'
 import { createServer } from './shared/server.ts'
 import { endMember, identify, openAccount } from './testing/bank.ts'
@@ -228,12 +229,23 @@ it('a till brings lost transfers to the bank of its auditor, which is not its ow
   await auditor.outbox.settled()
   await auditor.outbox.close()
   await world.restartBank(goBack)
-  await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(8n), 10_000)
+  await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(8n), 30_000)
   await till.stop()
   await world.restartBank(goBack)
   expect(money(world.bank, 'kiosk')).toBe(0n)
   await world.till('kiosk', { bank: 'bank-2' })
-  await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(8n), 10_000)
+  await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(8n), 30_000)
+})
+
+it('a till does not follow a former bank that has never paid it', async () => {
+  await world.scriptedAuditor()
+  const { till, stop } = await world.till('kiosk')
+  await vi.waitFor(() => expect(till.store.lossOf('bank')).toBeGreaterThan(0), 10_000)
+  await stop()
+  const followed = vi.spyOn(MemberNews.prototype, 'followBank')
+  onTestFinished(() => followed.mockRestore())
+  await world.till('kiosk', { bank: 'bank-2' })
+  expect(followed).not.toHaveBeenCalled()
 })
 
 describe('a channel', () => {

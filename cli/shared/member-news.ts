@@ -54,6 +54,8 @@ interface NewsOptions {
 
 /** The rest after a loss was dealt with: a multiple of the time that it took, and at most so many milliseconds. */
 const lossRest = { factor: 4, msMost: 30_000 } as const
+/** The same for a bank that the party has not chosen, or has left. */
+const otherLossRest = { factor: 20, msMost: 600_000 } as const
 
 export class MemberNews {
   readonly #options: NewsOptions
@@ -124,9 +126,14 @@ export class MemberNews {
       throw new MupibError('malformed', `${name} tells of a loss that is no news`)
     const begun = performance.now()
     await losses.heard(name, Number(recoveredAt)).finally(() => {
-      const restMs = Math.min(lossRest.factor * (performance.now() - begun), lossRest.msMost)
+      const { factor, msMost } = this.#isOwn(name) ? lossRest : otherLossRest
+      const restMs = Math.min(factor * (performance.now() - begun), msMost)
       return pause(restMs, undefined, { signal: this.#closing.signal }).catch(() => {})
     })
+  }
+
+  #isOwn(party: string): boolean {
+    return this.#sources.some(({ name }) => name === party)
   }
 
   #failed({ name }: Source, error: unknown): void {
@@ -139,16 +146,17 @@ export class MemberNews {
     for (const source of this.#sources) this.#following.set(source.name, this.#follow(source))
   }
 
-  /** Follows one more bank from now on, unless it is followed already or has ended. */
+  /** Follows one more bank from now on, until it has ended. */
   followBank(name: string): void {
-    if (this.#following.has(name) || this.#options.home.members.hasEnded('bank', name)) return
-    this.#following.set(name, this.#follow({ role: 'bank', name }))
+    if (!this.#following.has(name)) this.#following.set(name, this.#follow({ role: 'bank', name }))
   }
 
   async #follow(source: Source): Promise<void> {
     const { signal } = this.#closing
     const backoff = createBackoff({ firstMs: 200, capMs: 5_000, random: systemRandom })
-    while (!signal.aborted) {
+    const isWanted = (): boolean =>
+      this.#isOwn(source.name) || !this.#options.home.members.hasEnded(source.role, source.name)
+    while (!signal.aborted && isWanted()) {
       const startedAt = performance.now()
       const isNews = await this.#ask(source).catch(error => this.#failed(source, error))
       if (isNews !== undefined && (isNews || performance.now() - startedAt >= longPollMsMin)) backoff.reset()

@@ -69,7 +69,8 @@ export const actorPrefixes = {
   saleStatus: 0x51, // payload digest (32) → the sale's status: authorization and receipt
   openSale: 0x52, // payload digest (32) → nothing; the sale is still open
   saleByNumber: 0x53, // number (8) → payload digest
-  loss: 0x54, // name of an auditor or a bank → when it last lost its store, or may have (0 until it has said so); it got back what auditors had signed before
+  loss: 0x54, // name of an auditor or a bank → when it last lost its store, or may have; it got back what auditors had signed before
+  paidAt: 0x55, // name of a bank → nothing; an auditor has ordered a transfer to this vendor there
 
   walletToken: 0x60, // bank (32), publication (8), index (8) → a token that a user holds, and whether it is free
   walletGroup: 0x61, // bank (32), publication (8) → what the user's tokens of a publication share, with the publication's proof
