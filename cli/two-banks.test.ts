@@ -22,6 +22,7 @@ import { endMember, identify, openAccount } from './testing/bank.ts'
 import { keepCopy, restoreCopy, userKey, writeHome } from './testing/homes.ts'
 import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 import { backUp, restoreWallet } from './wallet/operations.ts'
+import { beginReturns } from './wallet/returns.ts'
 import type { Wallet } from './wallet/wallet.ts'
 
 let world: PartyWorld
@@ -65,6 +66,18 @@ async function auditorAt(bank: string): Promise<Auditor> {
 const impostorOf = ({ home }: Bank) =>
   createServer({ identity: identityOf(home), checks: new CertificateChecks(home.roots) })
 
+/** Returns a wallet whose four tokens are in a payment that nobody answers. */
+async function withOpenPayment(): Promise<Wallet> {
+  const auditor = await world.scriptedAuditor()
+  const till = await world.till('kiosk')
+  const wallet = await world.wallet('alice')
+  await wallet.withdraw(4)
+  auditor.script = () => 'silent'
+  expect((await wallet.pay({ ...item(4n), deadlineMs: 300 })).entry.state).toBe('open')
+  await till.stop()
+  return wallet
+}
+
 function letTimePass(): void {
   const idle = setInterval(() => world.net.ledger.passTo(Date.now()), 50)
   onTestFinished(() => clearInterval(idle))
@@ -100,6 +113,35 @@ describe('a wallet that names another bank (U8)', () => {
     expect(wallet.balance()).toMatchObject({ open: 1, tokens: 4 })
   })
 
+  it('sends few returns at a time to a former one that calls one more token used in each', async () => {
+    await world.scriptedAuditor()
+    const wallet = await world.wallet('alice')
+    await wallet.withdraw(20)
+    const server = impostorOf(world.bank)
+    const refuse = vi.fn(() => Promise.reject(new MupibError('conflict', 'used')))
+    server.post('/returns', { config: { access: ['user'] } }, refuse)
+    server.post<{ Body: { serials: string[] } }>(
+      '/tokens/state',
+      { config: { access: ['user'] } },
+      async ({ body }) => ({
+        states: Object.fromEntries(body.serials.map((serial, at) => [serial, at === 0 ? 'consumed' : 'unknown'])),
+      }),
+    )
+    await world.serve('bank', server)
+    await beginReturns(wallet.home, wallet.book, undefined)
+    await (await moved(wallet, 'bank-2')).recover()
+    expect(refuse).toHaveBeenCalledTimes(3)
+  })
+
+  it('gives up a payment whose auditor and bank have both ended', async () => {
+    const wallet = await withOpenPayment()
+    await ended('auditor', second)
+    await ended('bank', second)
+    const next = await moved(wallet, 'bank-2')
+    await next.recover()
+    expect(next.balance()).toMatchObject({ open: 0, totals: { lost: 4 } })
+  })
+
   it('gives up open orders and returns if the former one has ended', async () => {
     await world.scriptedAuditor()
     const wallet = await world.wallet('alice')
@@ -114,13 +156,7 @@ describe('a wallet that names another bank (U8)', () => {
   })
 
   it('gives the tokens of a payment whose auditor has ended back to the former one', async () => {
-    const auditor = await world.scriptedAuditor()
-    const till = await world.till('kiosk')
-    let wallet = await world.wallet('alice')
-    await wallet.withdraw(4)
-    auditor.script = () => 'silent'
-    expect((await wallet.pay({ ...item(4n), deadlineMs: 300 })).entry.state).toBe('open')
-    await till.stop()
+    let wallet = await withOpenPayment()
     await ended('auditor', world.bank, second)
     wallet = await moved(wallet, 'bank-2')
     // these have the same numbers
@@ -153,13 +189,7 @@ describe('a restored wallet', () => {
   })
 
   it('doubts the tokens of a payment whose auditor has ended (U6)', async () => {
-    const auditor = await world.scriptedAuditor()
-    const till = await world.till('kiosk')
-    const original = await world.wallet('alice')
-    await original.withdraw(4)
-    auditor.script = () => 'silent'
-    await original.pay({ ...item(4n), deadlineMs: 300 })
-    await till.stop()
+    const original = await withOpenPayment()
     await ended('auditor', world.bank)
     const wallet = await restored(original)
     await wallet.recover()

@@ -90,7 +90,8 @@ export async function endPayment(
   entry: PaymentEntry,
 ): Promise<PaymentEntry> {
   const { digest, payment } = entry
-  if ((await usedOf(home, parties, payment.tokens)).size === payment.tokens.length) {
+  const canAsk = !home.members.hasEnded('bank', book.bankOf(entry))
+  if (canAsk && (await usedOf(home, parties, payment.tokens)).size === payment.tokens.length) {
     const claim: PaymentEntry = { ...entry, state: 'claim' }
     await book.note(claim, { type: 'spend', to: digest, tokens: payment.tokens })
     return claim
@@ -120,12 +121,16 @@ async function sendReturn(parties: Counterparties, bank: string, { payment }: Re
   return refunded
 }
 
+/** Returns that one attempt sends. A bank could have one sent for every token, by calling one of them used each time. */
+const roundsMax = 3
+
 /** Sends a return and stores its result. Throws what asking the bank throws. */
 export async function finishReturn(
   home: WalletHome,
   parties: Counterparties,
   book: WalletBook,
   entry: ReturnEntry,
+  round = 1,
 ): Promise<ReturnEntry> {
   const { digest, payment } = entry
   const bank = book.bankOf(entry)
@@ -135,9 +140,11 @@ export async function finishReturn(
     if (!home.members.hasEnded('bank', bank)) refunded = await sendReturn(parties, bank, entry)
   } catch (error) {
     // The bank refuses a whole return for one used token, which would leave the others returning for ever.
-    const used = toMupibError(error).code === 'conflict' && (await usedOf(home, parties, payment.tokens))
+    const used =
+      round < roundsMax && toMupibError(error).code === 'conflict' && (await usedOf(home, parties, payment.tokens))
     if (!used || used.size === 0) throw error
-    return returnRest(home, parties, book, entry, used)
+    const rest = await returnRest(home, parties, book, entry, used)
+    return rest.refunded === undefined ? finishReturn(home, parties, book, rest, round + 1) : rest
   }
   const done = { ...entry, refunded }
   await book.note(done, { type: 'returned', to: digest, tokens: payment.tokens, refunded })
@@ -171,5 +178,5 @@ async function returnRest(
   }
   const smaller = signReturn(home, entry.number, rest, Date.now())
   await book.note(smaller, [...events, { type: 'return', to: smaller.digest, tokens: rest, from: digest }])
-  return finishReturn(home, parties, book, smaller)
+  return smaller
 }
