@@ -78,7 +78,7 @@ export function addBooks(auditor: Command): void {
       const failed = reconciled.checks.filter(({ holds }) => !holds)
       if (failed.length === 0)
         throw new MupibError('unreachable', `not checked: ${unchecked.map(({ check }) => check).join(', ')}`, {
-          hint: 'start the bank, and repeat',
+          hint: 'start whoever is missing, and repeat',
         })
       throw new MupibError('refused', `${failed.length} of ${reconciled.checks.length} checks do not hold`)
     })

@@ -162,7 +162,7 @@ async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Pr
 
 /**
  * Compares with the auditor's banks, over HTTP unless they are in the directory, and with the vendors whose homes are
- * beside its services.json.
+ * there, or else beside its services.json.
  */
 export async function reconcile(output: Output, audit: Audit): Promise<Reconciled> {
   const checks = [...audit.checks]
@@ -181,13 +181,16 @@ export async function reconcile(output: Output, audit: Audit): Promise<Reconcile
     }
   let sales = 0
   // from its own folder, too, an auditor of a local network finds the vendors
-  const network = dirname(servicesFile)
-  for (const name of vendorNames(network)) {
-    const { salesOf } = await import('../vendor/operations.ts')
-    const { check, open } = vendorCheck(audit, name, (await salesOf(network, name)) as unknown as SaleRow[])
-    checks.push(check)
-    sales += open
-  }
+  const network = vendorNames(output.dir).length > 0 ? output.dir : dirname(servicesFile)
+  for (const name of vendorNames(network))
+    try {
+      const { salesOf } = await import('../vendor/operations.ts')
+      const { check, open } = vendorCheck(audit, name, (await salesOf(network, name)) as unknown as SaleRow[])
+      checks.push(check)
+      sales += open
+    } catch (error) {
+      unchecked.push({ check: `what ${name} has delivered`, reason: toMupibError(error).message })
+    }
   const openTransfers = audit.settlements.filter(({ state }) => state === 'open').map(({ transfer }) => transfer)
   const openRedemptions = audit.redemptions.filter(({ state }) => state === 'open').map(({ amount }) => amount)
   const counted = (amounts: readonly string[]) => ({ count: amounts.length, amount: sumOf(amounts).toString() })
