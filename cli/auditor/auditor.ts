@@ -161,7 +161,7 @@ export class Auditor {
       blocks: queues.decidedBlocks,
       blocked: count(({ blockSize }) => (blockSize === 0 ? 1 : 0)),
       refused: count(({ refusal }) => (refusal === undefined ? 0 : 1)),
-      isStoreChecked: this.context.store.uncheckedSince() === undefined,
+      isStoreChecked: this.context.uncheckedUpTo === 0,
       outbox: outbox.status(),
       channels: channels.book.status(),
       peers: client.connections(),
@@ -182,10 +182,10 @@ export class Auditor {
 
   /**
    * Does the same at the end of a service's day, as far as ledger and banks answer soon. The next start continues
-   * with the rest.
+   * with the rest. After a failure it signs nothing more, since its store may be behind.
    */
   async flushSoon(): Promise<void> {
-    await atMost(stopFlushMs, this.flush())
+    if (!this.context.hasFailed) await atMost(stopFlushMs, this.flush())
   }
 
   /** Closes ledger and store. The next start continues with what is open. */

@@ -49,6 +49,12 @@ export class Context {
   readonly #failure = withResolvers<never>()
   /** Rejects if the auditor cannot continue. */
   readonly failed = this.#failure.promise
+  /**
+   * Until the bank has said otherwise, the store may be an old copy that lacks answers to payments up to this time, in
+   * milliseconds since 1970; 0 from then on.
+   */
+  uncheckedUpTo = 0
+  #hasFailed = false
   #isClosing = false
   #lastWrite: Promise<void> = Promise.resolve()
 
@@ -80,7 +86,12 @@ export class Context {
     return this.#lastWrite
   }
 
+  get hasFailed(): boolean {
+    return this.#hasFailed
+  }
+
   stopOn(error: unknown): void {
+    this.#hasFailed = true
     if (!this.#isClosing) this.#failure.reject(error)
   }
 

@@ -225,7 +225,11 @@ export class Intake {
     if (auditor !== this.#context.home.name) refuse('bad_input', `the payment is for ${auditor}`, 'auditor')
     if (!this.#parts.authorizations.known(digest)) {
       this.#checkNew(payment)
-      const { store, home } = this.#context
+      const { store, home, uncheckedUpTo } = this.#context
+      if (payment.time <= uncheckedUpTo)
+        throw new MupibError('too_early', "the payment is not known here, and the auditor's store may be an old copy", {
+          hint: `ask again when ${home.own.bank} is back`,
+        })
       const recoveredAt = store.recoveredAt()
       // its vendor may have it from a store that is lost, and has as long to show it as a new payment has
       const isLost = payment.time <= recoveredAt

@@ -56,14 +56,19 @@ export class LostPayments {
     // the ledger or the bank has shown this
     if (known?.statement.answer === 'approved')
       return settling.isUnclaimed(digest)
-        ? { approval: known, isOpen: known.statement.block === 0 && isInTime(payment) }
+        ? { approval: known, isOpen: known.statement.block === 0 && this.#isUsable(payment) }
         : undefined
     if (known && known.statement.reason !== storeLost) return undefined
     const approval = this.#own('authorization', shown?.authorization, digest)
-    if (approval?.statement.answer === 'approved') return { approval, isOpen: !known && isInTime(payment) }
+    if (approval?.statement.answer === 'approved') return { approval, isOpen: !known && this.#isUsable(payment) }
     return !known && payment.time <= this.#context.store.recoveredAt()
       ? { approval: undefined, isOpen: false }
       : undefined
+  }
+
+  /** A restored wallet that was told that its tokens are unused may have spent them again, and would be charged. */
+  #isUsable(payment: PresentedPayment): boolean {
+    return isInTime(payment) && !this.#context.store.hasVouchedFor(toHex(payment.holder))
   }
 
   /** Returns the statement if this auditor signed it and it is about this payment; undefined otherwise. */

@@ -38,10 +38,10 @@ export async function paidTransfers(caller: CallerIdentity, home: AuditorHome, b
   }
 }
 
-/** The newest of those that were signed before a time (milliseconds since 1970), if there is one. Throws the same. */
-export const newestTransfer = async (
+/** The last few that were carried out, of those signed before a time (milliseconds since 1970). Throws the same. */
+export const newestTransfers = (
   caller: CallerIdentity,
   home: AuditorHome,
   bank: string,
   before: number,
-): Promise<Paid | undefined> => (await ask(caller, home, bank, `?newestBefore=${before}`))[0]
+): Promise<Paid[]> => ask(caller, home, bank, `?newestBefore=${before}`)

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { renewCertificate } from '../../proto/issuing.ts'
@@ -12,13 +12,13 @@ import { Bank } from '../bank/bank.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { endMember, identify, openAccount } from '../testing/bank.ts'
-import { keepCopy, payWith, restoreCopy, userKey } from '../testing/homes.ts'
+import { keepCopy, payWith, userKey } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
 import { Till } from '../vendor/till.ts'
 import type { Wallet } from '../wallet/wallet.ts'
 import { auditBooks } from './audit.ts'
-import { Auditor } from './auditor.ts'
+import type { Auditor } from './auditor.ts'
 import { reconcile } from './reconcile.ts'
 
 let world: PartyWorld
@@ -195,50 +195,4 @@ it('also from a vendor that has another key by now, and after a reply that someb
   const till = await Till.open({ home: { ...home, key, certificate, fingerprint: certificate.facts.fingerprint } })
   world.onClose(() => till.close())
   await queuedAgain(auditor, 3)
-})
-
-describe('an old store that lacks a payment and no block', () => {
-  const restartWithoutBank = (meanwhile: (store: string) => void = () => {}): Promise<Auditor> => {
-    world.address('bank', 'http://127.0.0.1:9')
-    return world.restartAuditor(meanwhile)
-  }
-
-  async function paidAfterCopy() {
-    await world.auditor(20)
-    await world.till('kiosk')
-    await openAccounts()
-    const wallet = await world.wallet('alice')
-    await wallet.withdraw(10)
-    const auditor = await world.restartAuditor(keepCopy)
-    await buy(wallet, 3n)
-    await auditor.outbox.settled()
-    return { wallet, home: auditor.home, bankUrl: world.urlOf('bank') }
-  }
-
-  it('is refused again while the bank is away', async () => {
-    const { home } = await paidAfterCopy()
-    await expect(world.restartAuditor(restoreCopy)).rejects.toMatchObject({ code: 'store_behind' })
-    world.address('bank', 'http://127.0.0.1:9')
-    await expect(Auditor.open({ home })).rejects.toMatchObject({ code: 'store_behind' })
-  })
-
-  it('stops the auditor when the bank is back, though that has paid for newer ones and there was another start', async () => {
-    const { wallet, bankUrl } = await paidAfterCopy()
-    const first = await restartWithoutBank(restoreCopy)
-    await buy(wallet, 2n)
-    const newer = first.outbox.openTransfers().map(({ transfer }) => transfer!)
-    expect((await world.bank.transfer(newer, first.home.certificate)).results).toMatchObject([{ state: 'paid' }])
-    const second = await restartWithoutBank()
-    expect(second.status()).toMatchObject({ isStoreChecked: false })
-    world.address('bank', bankUrl)
-    await expect(second.failed).rejects.toMatchObject({ code: 'store_behind' })
-    expect((await world.restartAuditor(() => {}, true)).status()).toMatchObject({ isStoreChecked: true })
-  })
-
-  it('does not bring suspicion on the newest one', async () => {
-    const { bankUrl } = await paidAfterCopy()
-    const auditor = await restartWithoutBank()
-    world.address('bank', bankUrl)
-    await vi.waitFor(() => expect(auditor.status()).toMatchObject({ isStoreChecked: true }), 10_000)
-  })
 })

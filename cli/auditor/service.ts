@@ -44,7 +44,7 @@ export function createAuditorServer(
   addPartyRoutes(server, auditor, operations)
   addOperatorRoutes(server, operations)
   addTokenStateRoute(server, auditor)
-  addMemberRoute(server, auditor.members, auditor.context.store.recoveredAt())
+  addMemberRoute(server, auditor.members, () => auditor.context.store.recoveredAt())
   addChannelRoutes(server, auditor)
   return server
 }

@@ -1,18 +1,23 @@
 // Finds out whether an auditor's store is an old copy or empty: the ledger has blocks signed by it that it does not know,
-// or its bank has paid vendors on its behalf. A bank that is away does not keep the auditor from starting, and is asked
+// or a bank has paid vendors on its behalf. A bank that is away does not keep the auditor from starting, and is asked
 // until it answers.
 import { setTimeout as pause } from 'node:timers/promises'
 import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Transfer } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CallerIdentity } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import type { Context } from './context.ts'
-import { newestTransfer } from './paid-transfers.ts'
+import { newestTransfers } from './paid-transfers.ts'
 
 /** How long an auditor waits for its bank's answer, and at most until it asks again, in milliseconds. */
 const bankMsMax = 5_000
+/** The longest pause until another bank is asked again, in milliseconds. */
+const otherBankMsMax = 600_000
+
+const anyTime = Number.MAX_SAFE_INTEGER
 
 const behind = (what: string): MupibError =>
   new MupibError('store_behind', what, {
@@ -23,64 +28,79 @@ export class StoreCheck {
   readonly #context: Context
   readonly #closing = new AbortController()
   readonly #caller: CallerIdentity
-  #asking: Promise<void> = Promise.resolve()
+  readonly #asking: Promise<void>[] = []
 
   constructor(context: Context, checks: CertificateChecks) {
     this.#context = context
     this.#caller = { identity: identityOf(context.home), checks, limitMs: bankMsMax, signal: this.#closing.signal }
   }
 
-  /** Throws `store_behind`. If only a later answer of the bank shows it, the auditor stops with that error. */
+  /** Throws `store_behind`. If only a later answer of a bank shows it, the auditor stops with that error. */
   async run(): Promise<void> {
     const context = this.#context
-    const { store } = context
+    const { store, home } = context
     const { length } = await store.lostBlocks()
     if (length > 0) throw behind(`the ledger has ${length} blocks of this auditor that its store lacks`)
-    const recovery = store.recovery()
-    if (recovery?.isComplete === false) throw behind('this store was found to be behind, and no recovery has finished')
-    if (!(await this.#askBank(Number.MAX_SAFE_INTEGER))) {
-      const startedAt = Date.now()
-      await context.write([{ operations: [store.putUncheckedSince(store.uncheckedSince() ?? startedAt)] }])
-      this.#asking = this.#keepAsking(startedAt).catch(error => context.stopOn(error))
-    } else if (!recovery && (await store.users()).length === 0) {
-      // An empty store may be a lost one all the same. A bank that answers has about the same clock, so this refuses no
-      // payments for long.
-      await context.write([{ operations: [store.putRecovery({ at: Date.now(), isComplete: true })] }])
+    if (store.recovery()?.isComplete === false)
+      throw behind('this store was found to be behind, and no recovery has finished')
+    if (!(await this.#askOwnBank())) {
+      context.uncheckedUpTo = Date.now() + home.genesis.timing.driftMs
+      await context.write([{ operations: [store.putUncheckedSince(store.uncheckedSince() ?? Date.now())] }])
+      this.#keepAsking(bankMsMax, () => this.#askOwnBank())
     }
+    // The auditor may have had its account there. Their silence holds nothing up, since any bank could keep silent.
+    for (const { name, hasEnded } of home.members.all('bank'))
+      if (name !== home.own.bank && !hasEnded) this.#keepAsking(otherBankMsMax, () => this.#ask(name, [anyTime]))
   }
 
-  async #keepAsking(startedAt: number): Promise<void> {
-    const backoff = createBackoff({ firstMs: 200, capMs: bankMsMax, random: systemRandom })
-    do await pause(backoff.next(), undefined, { signal: this.#closing.signal })
-    while (!(await this.#askBank(startedAt)))
+  #keepAsking(capMs: number, ask: () => Promise<boolean>): void {
+    const backoff = createBackoff({ firstMs: 200, capMs, random: systemRandom })
+    const untilAnswered = async (): Promise<void> => {
+      do await pause(backoff.next(), undefined, { signal: this.#closing.signal })
+      while (!(await ask()))
+    }
+    this.#asking.push(untilAnswered().catch(error => this.#context.stopOn(error)))
   }
 
-  /**
-   * Asks for the newest transfer that was signed before this start, and before the first one without an answer: what was
-   * signed since would hide a lost one. Returns whether the bank has answered. Throws `store_behind`.
-   */
-  async #askBank(startedAt: number): Promise<boolean> {
-    const { store, home, log } = this.#context
-    const { bank } = home.own
+  async #askOwnBank(): Promise<boolean> {
+    const context = this.#context
+    const { store, home } = context
     const since = store.uncheckedSince()
-    const asked = [...new Set([since ?? startedAt, startedAt])].map(time =>
-      newestTransfer(this.#caller, home, bank, time),
-    )
-    const newest = await Promise.all(asked).catch(error =>
-      log({ kind: 'bank_unasked', bank, code: toMupibError(error).code }),
-    )
-    if (!newest) return false
-    if (newest.some(transfer => transfer && !store.payments.authorization(transfer.statement.payload))) {
-      // or the next start would go ahead if the bank is away then
-      await this.#context.write([{ operations: [store.putRecovery({ at: store.recoveredAt(), isComplete: false })] }])
-      throw behind(`${bank} has paid vendors for this auditor of whom its store knows nothing`)
-    }
-    if (since !== undefined) await this.#context.write([{ operations: [store.putUncheckedSince(undefined)] }])
+    // what was signed since then may hide the lost ones
+    if (!(await this.#ask(home.own.bank, since === undefined ? [anyTime] : [since, anyTime]))) return false
+    const operations = [
+      ...(since === undefined ? [] : [store.putUncheckedSince(undefined)]),
+      // A new store may replace a lost one all the same. A bank that answers has about the same clock, so this refuses no
+      // payments for long.
+      ...(store.recovery() ? [] : [store.putRecovery({ at: Date.now(), isComplete: true })]),
+    ]
+    if (operations.length > 0) await context.write([{ operations }])
+    context.uncheckedUpTo = 0
     return true
+  }
+
+  /** Asks a bank for its newest transfers from before each of these times. Returns whether it has answered. Throws `store_behind`. */
+  async #ask(bank: string, times: readonly number[]): Promise<boolean> {
+    const { store, home, log } = this.#context
+    const asked = Promise.all(times.map(time => newestTransfers(this.#caller, home, bank, time)))
+    const newest = await asked.catch(error => log({ kind: 'bank_unasked', bank, code: toMupibError(error).code }))
+    if (!newest) return false
+    if (!newest.flat().some(({ statement }) => this.#isLost(statement))) return true
+    // or the next start would go ahead if the bank is away then
+    await this.#context.write([{ operations: [store.putRecovery({ at: store.recoveredAt(), isComplete: false })] }])
+    throw behind(`${bank} has paid vendors for this auditor of whom its store knows nothing`)
+  }
+
+  #isLost({ payload, time, bank, signer }: Transfer): boolean {
+    const { store, home } = this.#context
+    // a vendor can bring what a lost store had signed at any time, and a thief can sign more
+    if (time <= store.recoveredAt() || (bank !== home.own.bank && home.members.isRevoked(signer))) return false
+    const answer = store.payments.authorization(payload)?.statement.answer
+    return answer !== 'approved' && answer !== 'pending'
   }
 
   async close(): Promise<void> {
     this.#closing.abort()
-    await this.#asking
+    await Promise.all(this.#asking)
   }
 }

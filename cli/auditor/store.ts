@@ -204,6 +204,16 @@ export class AuditorStore {
     return time === undefined ? drop(key) : put(key, new Writer(8).u64(time).finish())
   }
 
+  /** Returns whether this user was told since the last recovery that tokens are unused. */
+  hasVouchedFor(user: string): boolean {
+    const row = this.database.get(actorKey(actorPrefixes.vouched, user))
+    return row !== undefined && new Reader(row).u64() === this.recoveredAt()
+  }
+
+  putVouchedFor(user: string): WriteOp {
+    return put(actorKey(actorPrefixes.vouched, user), new Writer(8).u64(this.recoveredAt()).finish())
+  }
+
   /** Deletes a block that the ledger refused. Its number is used again. */
   dropBlock(user: string, number: number): WriteOp {
     return drop(actorKey(actorPrefixes.block, user, number))

@@ -1,6 +1,6 @@
 // Tells restored wallets what the auditor knows about their tokens: in a payment that no block has decided, used, or
 // nothing. A token that came in no payment of this user here is unknown, whatever others did with it.
-// After the loss of the store it is unsure instead, for as long as tills have to bring their sales back.
+// It is unsure instead while the store may be an old copy, and after a loss for as long as tills have to bring their sales back.
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../proto/bytes.ts'
 import { limits } from '../../proto/limits.ts'
@@ -8,6 +8,7 @@ import { FieldReader } from '../shared/config.ts'
 import { banksOf, parseSerial } from '../shared/serial.ts'
 import { bodyLimits, callerOf } from '../shared/server.ts'
 import { type Auditor, transactionsOf } from './auditor.ts'
+import type { Context } from './context.ts'
 
 type TokenKnown = 'unknown' | 'unsure' | 'queued' | 'consumed'
 
@@ -36,7 +37,19 @@ async function consumedTokens(auditor: Auditor, user: string, bank: string, publ
   return consumed
 }
 
-async function tokenStates(
+/**
+ * Returns whether the auditor stands by its word that a token is unknown. The user may spend it then, so no till can get a
+ * lost payment of this user into a block any more.
+ */
+async function vouchFor(context: Context, user: string): Promise<boolean> {
+  const { store, home, uncheckedUpTo } = context
+  if (uncheckedUpTo > 0 || Date.now() <= store.recoveredAt() + home.genesis.timing.paymentMs) return false
+  if (!store.hasVouchedFor(user)) await context.write([{ operations: [store.putVouchedFor(user)] }])
+  return true
+}
+
+/** Returns the states of a user's tokens by serial. Throws `usage`, `not_found`, `rate_limited`. */
+export async function tokenStates(
   auditor: Auditor,
   user: string,
   serials: readonly string[],
@@ -45,8 +58,8 @@ async function tokenStates(
     const of = parseSerial(serial)
     return { serial, of, banks: banksOf(auditor.home.members, of) }
   })
+  const isSure = await vouchFor(auditor.context, user)
   auditor.queues.checkKnown(user)
-  const isSure = Date.now() > auditor.context.store.recoveredAt() + auditor.home.genesis.timing.paymentMs
   const queued = queuedTokens(auditor, user)
   // a decided block leaves the queue before its answer can be read from the store
   await auditor.context.written()

@@ -273,16 +273,17 @@ export class AccountStore implements BooksView {
     return listRows(this.#database, { ...range, gte, limit }, (_, row) => decodeTransfer(auditor, row))
   }
 
-  /** Returns the last of those that were signed before a time, in milliseconds since 1970. */
-  async newestTransferOf(auditor: AccountId, before: number): Promise<KeptTransfer | undefined> {
+  /** Returns the last of those that were signed before a time (milliseconds since 1970), at most `limit`. */
+  async newestTransfersOf(auditor: AccountId, before: number, limit: number): Promise<KeptTransfer[]> {
+    const newest: KeptTransfer[] = []
     const range = { ...actorRange(actorPrefixes.posting, auditor), reverse: true }
     for await (const [key] of this.#database.iterate(range)) {
       const { kind, reference } = this.entry(numberOfKey(key))!
       const row = kind === 'transfer' && this.#database.get(actorKey(actorPrefixes.transfer, auditor, reference))
       const kept = row && decodeTransfer(auditor, row)
-      if (kept && kept.signed.statement.time < before) return kept
+      if (kept && kept.signed.statement.time < before && newest.push(kept) === limit) break
     }
-    return undefined
+    return newest
   }
 
   /** Returns all transfers that were paid, in order of payment. */

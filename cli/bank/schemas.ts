@@ -163,7 +163,7 @@ export const bankSchemas = {
     querystring: object({ after: { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } }),
   }),
   transfers: route(
-    'own transfers that were carried out, as they were signed, by payment: those after one, or only the newest that was signed before a time',
+    'own transfers that were carried out, as they were signed, by payment: those after one, or only the newest that were signed before a time',
     object({ transfers: list(statement) }),
     { querystring: object({}, { after: hex(32), newestBefore: { type: 'string', pattern: '^\\d{1,16}$' } }) },
   ),

@@ -63,7 +63,7 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
     addOperatorRoutes(routes, operations)
     addTokenRoutes(routes, operations)
     addChannelRoutes(routes, bank)
-    addMemberRoute(routes, bank.book, bank.startedAt)
+    addMemberRoute(routes, bank.book, () => bank.startedAt)
     done()
   })
   return server

@@ -96,8 +96,10 @@ function pay(
 
 /** Transfers per page. */
 const pageMax = 1_024
+/** One would not do: an old transfer that waited for its vendor's account comes after newer ones. */
+const newestMax = 64
 
-/** Those after a payment, or only the newest that was signed before a time (milliseconds since 1970). */
+/** Those after a payment, or only the newest that were signed before a time (milliseconds since 1970). */
 export interface WhichTransfers {
   readonly after?: Digest | undefined
   readonly newestBefore?: number | undefined
@@ -110,8 +112,8 @@ export async function transfersOf(
   { after, newestBefore }: WhichTransfers,
 ): Promise<SignedStatement<Transfer>[]> {
   const account = accounts.accountOf(auditor)
-  if (newestBefore === undefined)
-    return (await accounts.transfersOf(account, after, pageMax)).map(({ signed }) => signed)
-  const newest = await accounts.newestTransferOf(account, newestBefore)
-  return newest ? [newest.signed] : []
+  const found = await (newestBefore === undefined
+    ? accounts.transfersOf(account, after, pageMax)
+    : accounts.newestTransfersOf(account, newestBefore, newestMax))
+  return found.map(({ signed }) => signed)
 }

@@ -32,17 +32,18 @@ interface Query {
 }
 
 /**
- * Adds the route; `book` must follow the ledger. `recoveredAt` is since when the party may lack what an earlier store
+ * Adds the route; `book` must follow the ledger. `lossOf` returns since when the party may lack what an earlier store
  * held: an auditor's last recovery, or a bank's last start.
  */
-export function addMemberRoute(server: FastifyInstance, book: MemberBook, recoveredAt = 0): void {
+export function addMemberRoute(server: FastifyInstance, book: MemberBook, lossOf: () => number): void {
   server.get<{ Querystring: Query }>(
     '/members',
     { config: { access: ['user', 'vendor', 'bank', 'auditor'] }, schema },
     async ({ query }, reply) => {
       // also an earlier time is news, since a clock may have been wrong
-      const hasLoss = query.recoveredAt !== undefined && recoveredAt > 0 && recoveredAt !== Number(query.recoveredAt)
-      const hasNews = hasLoss || authorityKinds.some(kind => book.head(kind).number > Number(query[kind]))
+      const hasLoss = (): boolean =>
+        query.recoveredAt !== undefined && ![0, Number(query.recoveredAt)].includes(lossOf())
+      const hasNews = hasLoss() || authorityKinds.some(kind => book.head(kind).number > Number(query[kind]))
       if (query.wait === '1' && !hasNews)
         await new Promise<void>(resolve => {
           const end = (): void => {
@@ -60,7 +61,7 @@ export function addMemberRoute(server: FastifyInstance, book: MemberBook, recove
           ? [[kind, { records: told.records.map(toHex), answer: toHex(encodeRecordAnswer(told.answer)) }]]
           : []
       })
-      return { ...Object.fromEntries(pages), ...(hasLoss ? { recoveredAt } : {}) }
+      return { ...Object.fromEntries(pages), ...(hasLoss() ? { recoveredAt: lossOf() } : {}) }
     },
   )
 }

@@ -63,6 +63,7 @@ export const actorPrefixes = {
   paidLate: 0x47, // payload digest (32) → when the bank paid the vendor, if that was long after the payment was settled
   bankLoss: 0x48, // user (32), number (8), name of a bank → what was delivered for tokens in the block that the bank had signed and not published
   uncheckedSince: 0x49, // nothing → since when the auditor has run without its bank's word that the store is no old copy
+  vouched: 0x4a, // user (32) → the recovery after which the user was told that tokens are unused
   accusation: 0x42, // SHA-256 of a finding (32) → the evidence made from it
 
   sale: 0x50, // payload digest (32) → an accepted payment, with the presentation that the vendor signed

@@ -1,0 +1,157 @@
+// An auditor whose store lacks payments and no blocks, so that only a bank can tell.
+import * as fs from 'node:fs'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { toHex } from '../../proto/bytes.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
+import type { Bank } from '../bank/bank.ts'
+import { openAccount } from '../testing/bank.ts'
+import { keepCopy, restoreCopy, writeHome } from '../testing/homes.ts'
+import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
+import type { PaymentEntry } from '../wallet/entries.ts'
+import type { Wallet } from '../wallet/wallet.ts'
+import { Auditor } from './auditor.ts'
+import { tokenStates } from './token-state.ts'
+
+let world: PartyWorld
+let second: Bank
+let kiosk: ServedTill
+let wallet: Wallet
+let auditor: Auditor
+let bankUrl: string
+
+beforeEach(async () => {
+  world = await PartyWorld.start([], { driftMs: 1, idleMs: 100 })
+  second = await world.addBank('bank-2')
+  await world.auditor(20)
+  kiosk = await world.till('kiosk')
+  await openAccount(world.bank, world.net, 'vendor', 'kiosk')
+  wallet = await world.wallet('alice', 10)
+  await wallet.withdraw(10)
+  bankUrl = world.urlOf('bank')
+  auditor = await world.restartAuditor(keepCopy)
+})
+afterEach(() => world.close())
+
+const behind = { code: 'store_behind' }
+const asItIs = (): void => {}
+const wipe = (store: string): void => fs.rmSync(store, { recursive: true })
+const bankIsBack = (): void => world.address('bank', bankUrl)
+
+async function restartWithoutBank(meanwhile: (store: string) => void): Promise<void> {
+  world.address('bank', 'http://127.0.0.1:9')
+  auditor = await world.restartAuditor(meanwhile)
+}
+
+/** Resolves once the vendor is paid, unless that cannot be done now. */
+async function buy(price: bigint, vendor = 'kiosk'): Promise<PaymentEntry> {
+  const { entry } = await wallet.pay({ vendor, item: 'newspaper', price })
+  expect(entry.state).toBe('delivered')
+  await auditor.outbox.settled()
+  return entry
+}
+
+const stateOfFirstToken = async (): Promise<unknown> =>
+  (await tokenStates(auditor, toHex(wallet.home.key.publicKey), ['bank-1-0']))['bank-1-0']
+
+/** Returns what happens when every payment has had its time. */
+async function later<T>(work: () => Promise<T>): Promise<T> {
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + auditor.home.genesis.timing.paymentMs + 1_000)
+  return work().finally(() => clock.mockRestore())
+}
+
+const isChecked = (): Promise<void> =>
+  vi.waitFor(() => expect(auditor.status()).toMatchObject({ isStoreChecked: true }), 15_000)
+
+it('is refused, and again while the bank is away', async () => {
+  await buy(3n)
+  await expect(world.restartAuditor(restoreCopy)).rejects.toMatchObject(behind)
+  world.address('bank', 'http://127.0.0.1:9')
+  await expect(Auditor.open({ home: auditor.home })).rejects.toMatchObject(behind)
+})
+
+it('is refused although the bank has paid an older transfer last', async () => {
+  await world.till('cafe')
+  await buy(3n, 'cafe')
+  const [waiting] = auditor.outbox.openTransfers()
+  auditor = await world.restartAuditor(keepCopy)
+  await buy(3n)
+  await openAccount(world.bank, world.net, 'vendor', 'cafe')
+  await world.bank.transfer([waiting!.transfer!], auditor.home.certificate)
+  await expect(world.restartAuditor(restoreCopy)).rejects.toMatchObject(behind)
+})
+
+it('frees no tokens while its bank is away, stops when that is back, and signs no block then', async () => {
+  const { payment } = await buy(3n)
+  await restartWithoutBank(restoreCopy)
+  expect(await later(stateOfFirstToken)).toBe('unsure')
+  const inquiry = later(() => auditor.intake.inquire(payment, wallet.home.certificate))
+  await expect(inquiry).rejects.toMatchObject({ code: 'too_early' })
+  await buy(2n)
+  bankIsBack()
+  await expect(auditor.failed).rejects.toMatchObject(behind)
+  await auditor.flushSoon()
+  expect(auditor.status()).toMatchObject({ queued: 1 })
+  expect((await world.restartAuditor(asItIs, true)).status()).toMatchObject({ isStoreChecked: true })
+})
+
+it('stops although the bank has paid many newer transfers, and there was another start', async () => {
+  await buy(3n)
+  await restartWithoutBank(restoreCopy)
+  await restartWithoutBank(asItIs)
+  const { transfersOf } = world.bank
+  // only the question about the time before the first start gets past the newer ones
+  const since = auditor.context.store.uncheckedSince()
+  vi.spyOn(world.bank, 'transfersOf').mockImplementation(async (by, which) =>
+    which.newestBefore === since ? transfersOf.call(world.bank, by, which) : [],
+  )
+  bankIsBack()
+  await expect(auditor.failed).rejects.toMatchObject(behind)
+})
+
+it('stops for what a former bank has paid', async () => {
+  await buy(3n)
+  await openAccount(second, world.net, 'auditor', 'auditor', 100, keyOf('auditor'))
+  auditor = await world.restartAuditor(store => {
+    restoreCopy(store)
+    writeHome(world.net, 'auditor', { bank: 'bank-2', services: '../services.json' })
+  })
+  await expect(auditor.failed).rejects.toMatchObject(behind)
+})
+
+it('goes on with its newest store when the bank is back', async () => {
+  await buy(3n)
+  await restartWithoutBank(asItIs)
+  expect(auditor.status()).toMatchObject({ isStoreChecked: false })
+  bankIsBack()
+  await isChecked()
+})
+
+it('takes an empty store for a new one once the bank is back, so that tills bring their sales', async () => {
+  await restartWithoutBank(wipe)
+  bankIsBack()
+  await isChecked()
+  expect(auditor.context.store.recoveredAt()).toBeGreaterThan(0)
+})
+
+it('is not refused after its recovery, whatever a vendor brings to the bank only', async () => {
+  await restartWithoutBank(asItIs)
+  await buy(3n)
+  const [sale] = await kiosk.till.sales()
+  await kiosk.stop()
+  await world.restartAuditor(store => {
+    wipe(store)
+    bankIsBack()
+  }, true)
+  await world.bank.transfer([sale!.transfer!], kiosk.till.home.certificate)
+  await expect(world.restartAuditor(asItIs)).resolves.toBeDefined()
+})
+
+it('puts no lost payment into a block once it has called its tokens unused', async () => {
+  const { digest } = await buy(3n)
+  await kiosk.stop()
+  auditor = await world.restartAuditor(wipe, true)
+  expect([await stateOfFirstToken(), await later(stateOfFirstToken)]).toEqual(['unsure', 'unknown'])
+  await world.till('kiosk')
+  await vi.waitFor(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
+  expect(auditor.status()).toMatchObject({ queued: 0 })
+})
