@@ -144,7 +144,8 @@ export class Bank {
     }
     const { records: store, sequences: turns, log } = context
     const write = (operations: readonly WriteOp[]): Promise<void> => context.write(operations)
-    this.#records = new OwnRecords(sequences, { client, store, turns, books, write, log })
+    const stopOn = (error: unknown): void => context.stopOn(error)
+    this.#records = new OwnRecords(sequences, { client, store, turns, books, write, log, stopOn })
     this.#issuing = new Issuing(context, this.#records, policy ?? openPolicy, this.#value)
     this.#returns = new Returns(context, this.#records)
     this.#redemptions = new Redemptions(context)

@@ -23,6 +23,7 @@ async function openRecords() {
   const write = (operations: readonly WriteOp[]): Promise<void> => database.write(operations, { sync: true })
   const store = new OwnRecordStore<'publication'>(database)
   const voided: number[][] = []
+  const stops: string[] = []
   const records = new OwnRecords(
     { publication: emptySequence },
     {
@@ -38,6 +39,7 @@ async function openRecords() {
       },
       write,
       log: () => {},
+      stopOn: ({ code }) => stops.push(code),
     },
   )
   const { network, genesis } = net.ledger
@@ -53,7 +55,7 @@ async function openRecords() {
     records.append('publication', record)
     return { number: heading.number, digest: record.digest }
   }
-  return { net, client, store, records, voided, append }
+  return { net, client, store, records, voided, stops, append }
 }
 
 it('a record is submitted whose number was another’s that is still unanswered', async () => {
@@ -83,6 +85,18 @@ it('a record is submitted whose number was another’s that is still unanswered'
   await expect(second).rejects.toMatchObject({ code: 'previous_mismatch' })
   expect(records.sequence('publication')).toMatchObject({ decided: anew[1], open: [] })
 }, 15_000)
+
+it('a number that a lost store had used stops the owner, and voids nothing', async () => {
+  const { net, records, voided, stops, append } = await openRecords()
+  const { network, genesis } = net.ledger
+  const { certificate, tokenValue: value } = genesis.members.find(({ role }) => role === 'bank')!
+  const heading = { network, signer: certificate.fingerprint, ...records.next('publication') }
+  const content = { value, issuedAt: 1, payBy: 1, expiry: Date.now() + 90_000, hashes: new Uint8Array(32) }
+  net.ledger.take(signRecord({ kind: 'publication', ...heading, ...content }, keyOf('bank')).bytes)
+  await append(Date.now() + 60_000)
+  await expect(records.submit('publication', 1)).rejects.toMatchObject({ code: 'stopped' })
+  expect([stops, voided]).toEqual([['store_behind'], []])
+})
 
 it('what validators refuse for its dead certificate is void, and its number is given out anew', async () => {
   const { net, records, voided, append } = await openRecords()

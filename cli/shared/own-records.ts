@@ -16,6 +16,7 @@ import {
   type Head,
   nextInSequence,
   type OwnSequence,
+  oldCopyHint,
 } from './sequence.ts'
 import type { Turn } from './turn.ts'
 
@@ -41,6 +42,8 @@ export interface OwnRecordsParts<K extends SequenceKind> {
   readonly books: DecisionBooks<K>
   readonly write: (operations: readonly WriteOp[]) => Promise<void>
   readonly log: PartyLog
+  /** Stops the owner, because it cannot continue. */
+  readonly stopOn: (error: MupibError) => void
 }
 
 export class OwnRecords<K extends SequenceKind> {
@@ -182,6 +185,7 @@ export class OwnRecords<K extends SequenceKind> {
   /** Everything after a refused record is refused with it, so the first refusal voids the rest. */
   async #refuse(kind: K, number: number, digest: Digest, refused: Refused): Promise<never> {
     if (this.#isOpen(kind, digest)) {
+      if (refused.refusal === 'number_used') this.#stopBehind(kind, number)
       const { sequence, voided } = decideInSequence(this.#sequences[kind], digest, true)
       const numbers = voided.map(head => head.number)
       await this.#void(kind, numbers, refused)
@@ -190,5 +194,15 @@ export class OwnRecords<K extends SequenceKind> {
     const { refusal } = refused
     this.#parts.log({ kind: 'refused', record: digest, number, refusal })
     throw new MupibError(refusal, `the ledger refused ${kind} ${number}: ${refusal}`)
+  }
+
+  /**
+   * The last record of a lost store was still undecided when this one started. Every further record would be refused as
+   * well, so the open ones are left to the recovery.
+   */
+  #stopBehind(kind: K, number: number): never {
+    const what = `the ledger holds another ${kind} ${number} than this store: it is an old copy, or the key is stolen`
+    this.#parts.stopOn(new MupibError('store_behind', what, { hint: oldCopyHint }))
+    throw new MupibError('stopped', `${kind} ${number} is not decided: its signer stops`)
   }
 }

@@ -41,6 +41,9 @@ export function decideInSequence(
   return { sequence: { decided: first, open: sequence.open.slice(1) }, voided: [] }
 }
 
+/** What to do about `store_behind`. */
+export const oldCopyHint = 'bring back the newest copy of the store; or, if there is none, start with --recover'
+
 /** Compares a sequence with the ledger's last record. Throws `store_behind` (N3). */
 export function checkAgainstLedger(sequence: OwnSequence, ledger: Head, what: string): void {
   const own = [sequence.decided, ...sequence.open].find(head => head.number === ledger.number)
@@ -49,6 +52,6 @@ export function checkAgainstLedger(sequence: OwnSequence, ledger: Head, what: st
   throw new MupibError(
     'store_behind',
     `the ledger holds ${what} up to number ${ledger.number}, this store only up to ${nextInSequence(sequence).number - 1}: it is an old copy`,
-    { hint: 'bring back the newest copy of the store; or, if there is none, start with --recover' },
+    { hint: oldCopyHint },
   )
 }

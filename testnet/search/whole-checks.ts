@@ -23,7 +23,7 @@ import { thiefClient } from '../load/thief.ts'
 /** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
 const numbersOnce: Checker = run => {
   const inquiry = new Inquiry('I7', 'no bank or auditor signs two records under one number')
-  // a lost store's last block may be undecided, so an auditor that finds out late may have used its number again
+  // a lost store's last record may be undecided, so whoever finds out late may have used its number again
   const late = [...eventsOf(run, 'life')].filter(({ state, code }) => state === 'ends' && code === 'store_behind')
   const excused = [floodClient, ...late.map(({ node }) => node).filter(node => harmedIn(run).has(node))]
   for (const { signer, kind, number, refusal, digest } of eventsOf(run, 'record')) {

@@ -12,6 +12,7 @@ import { floodClient } from '../../load/flood-records.ts'
 import { type Market, openMarket } from '../../load/market.ts'
 import { Probes, probeClients } from '../../load/probes.ts'
 import { PurchaseLoad } from '../../load/purchase-load.ts'
+import { unlessBug } from '../../load/shopper.ts'
 import { thiefClient } from '../../load/thief.ts'
 import { clockShiftOf, setClock } from '../../network/clock/clock.ts'
 import { trustingOf } from '../../network/create.ts'
@@ -258,6 +259,8 @@ async function heal({ context, field, baseLinks }: RealRun): Promise<void> {
   await context.links.healAllBut(baseLinks)
   for (const name of field.parties) if (clockShiftOf(field.actor(name))) setClock(field.actor(name), {})
   for (const name of field.validators) field.launchAs(name, undefined)
+  // a bank finds out only with its next record; the end of the run may break this off
+  field.onBehind = name => void bringBack(context, name).catch(unlessBug)
   await Promise.all(field.parties.map(name => bringBack(context, name)))
 }
 

@@ -64,14 +64,16 @@ export class Field {
   readonly revoked = new Set<string>()
   /** Auditors that are no members any more, and whose books nobody can read. */
   readonly removed = new Set<string>()
-  /** Vendors that have got a new key, and with it a new account. */
-  readonly rekeyed = new Set<Actor>()
+  /** Vendors with a new key and auditors that have joined: their accounts were opened during the run. */
+  readonly newAccounts = new Set<Actor>()
   /** Auditors that have yet to join. Until then nothing starts them. */
   readonly #newcomers: Set<string>
   /** A member gets one new certificate after the other: each must fit the key that it has then. */
   readonly certifying = new TurnOfEach<string>()
   /** Looks at a process that died, before it is started again. */
   inspect: ((name: string) => Promise<void>) | undefined
+  /** Hears of a process that has ended because it found its store to be old. */
+  onBehind: ((name: string) => void) | undefined
   readonly #over = new AbortController()
 
   /** `clients` are users whose channels run in processes of their own. */
@@ -139,6 +141,7 @@ export class Field {
       const code = exitCode === 0 || exitCode === null ? undefined : errorInLog(lastLogLines(actor, 5))?.code
       if (code !== undefined) this.#problems.set(actor.name, code)
       this.#recorder.see({ type: 'life', node: actor.name, state: 'ends', code })
+      if (code === 'store_behind') this.onBehind?.(actor.name)
     })
   }
 

@@ -47,8 +47,8 @@ export async function finishCertifying(context: FaultContext): Promise<void> {
   await field.whenCertified()
   for (const name of field.parties) if (field.problem(name) === 'store_behind') await bringBack(context, name)
   // an old copy of a bank lacks the accounts that were opened since
-  if (field.files.banks.some(({ name }) => field.replaced.has(name)) && field.rekeyed.size > 0)
-    await openAccounts(field.files, [...field.rekeyed]).catch(unlessBug)
+  if (field.files.banks.some(({ name }) => field.replaced.has(name)) && field.newAccounts.size > 0)
+    await openAccounts(field.files, [...field.newAccounts]).catch(unlessBug)
 }
 
 /** An auditor that was started while its bank was away finds out later that its store is old, and ends. */

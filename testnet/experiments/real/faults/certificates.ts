@@ -103,7 +103,7 @@ async function replaceKey({ field, random, signal }: FaultContext, asking: Askin
   if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
   else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), signal)
   field.revoked.delete(name)
-  if (kind === 'vendor') field.rekeyed.add(field.actor(name))
+  if (kind === 'vendor') field.newAccounts.add(field.actor(name))
   await field.restart(name, () => {
     for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
   })
@@ -143,6 +143,7 @@ export const join: Begin<'join'> = async (context, { member }) => {
     const actor = field.actor(member)
     const { height } = await authority.admit(asking, actor.certificateFile, {})
     await insist(() => openAccounts(field.files, [actor]), signal)
+    field.newAccounts.add(actor)
     await insist(() => field.join(member), signal)
     const accept = async (vendor: Actor): Promise<void> => {
       const refusal = await field.restart(vendor.name, () => acceptAuditor(vendor, member))
