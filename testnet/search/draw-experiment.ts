@@ -1,4 +1,5 @@
 // Draws small experiments from seeds: a handful of validators and users, few seconds, mixed faults.
+import { pauses } from '../../cli/vendor/retries.ts'
 import { type AdversaryName, adversaryNames } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
@@ -108,12 +109,15 @@ function withRestores(random: Random, manifest: Manifest): Manifest {
   const deadline = Math.min(load.deadline, 3_000)
   const action = network.auditors > 1 && random.chance(0.3) ? 'changeAuditor' : 'restoreWallets'
   const stretch = drawStretch(random, manifest)
-  const isLosing = !faults.some(({ action }) => action === 'oldSnapshot') && random.chance(0.3)
+  const isOld = faults.some(({ action }) => action === 'oldSnapshot')
   const when = { at: random.below(phases.faults), lasts: 800, every: undefined }
-  const losses: Fault[] = isLosing ? [{ ...when, action: 'wipe', nodes: ['auditor'], rejoin: true }] : []
+  const losses: Fault[] =
+    !isOld && random.chance(0.3) ? [{ ...when, action: 'wipe', nodes: ['auditor'], rejoin: true }] : []
+  // what a till has not brought back by then is the auditor's loss
+  const paymentTime = isOld || losses.length > 0 ? 3 * pauses.capMs : deadline
   return {
     ...manifest,
-    network: { ...network, paymentTime: deadline },
+    network: { ...network, paymentTime },
     load: { ...load, deadline },
     phases: { ...phases, settle: deadline + 1_000 },
     faults: [...faults, { ...stretch, action }, ...losses],

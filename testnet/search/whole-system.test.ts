@@ -13,7 +13,7 @@ test.for([
   [655, 'a consumed token is spent again after its expiry'],
   [90456, 'two commands of the authority overtake each other'],
   [348600, 'an auditor starts from an old copy while its bank is away'],
-  [352600, 'a restored wallet asks an auditor that has just lost its store'],
+  [360022, 'a wallet has an open order at the bank that it has left'],
 ] as const)('seed %i: %s', async ([seed]) => {
   expect((await runWholeSchedule(seed)).violations).toEqual([])
 })
