@@ -3,8 +3,8 @@
 import { atMost } from '../../cli/shared/timers.ts'
 import type { Seen } from '../experiments/history.ts'
 import { SeededRandom } from '../shared/random.ts'
-import { closeAll, openCustomers } from './customers.ts'
-import type { Market } from './market.ts'
+import { type CustomerPlan, closeAll, openCustomers } from './customers.ts'
+import { type Market, openUser } from './market.ts'
 import { type PlanOptions, type PurchaseRates, planOfNewUser, plansOf } from './purchase-plans.ts'
 import { type Customer, shop } from './shop.ts'
 import type { Outcome, Shopper } from './shopper.ts'
@@ -47,6 +47,8 @@ export class PurchaseLoad {
   readonly #options: PlanOptions & PurchaseLoadOptions
   readonly #random: SeededRandom
   readonly #customers: Customer[] = []
+  /** Of users who came after the start, by name. */
+  readonly #latePlans = new Map<string, CustomerPlan>()
   readonly #shopping: Promise<void>[] = []
   readonly #ending = new AbortController()
   #thief: Thief | undefined
@@ -93,9 +95,15 @@ export class PurchaseLoad {
   /** Lets one more honest user pay, from the wallet of this name or a new one. Throws if the bank is away. */
   async addUser(name: string, auditor = this.#options.auditors[0]!): Promise<void> {
     const plan = planOfNewUser(name, auditor, this.#rates, this.#options)
+    this.#latePlans.set(name, plan)
     const added = await openCustomers(this.#market, [plan], this.#rates.deadline)
     this.#customers.push(...added)
     this.#shop(added)
+  }
+
+  /** Opens the accounts of users who came later once more, with money, for a bank that has lost them. */
+  async reopenAccounts(): Promise<void> {
+    for (const { name, money = 0n } of this.#latePlans.values()) await openUser(this.#market, name, money)
   }
 
   #shop(customers: readonly Customer[]): void {

@@ -160,15 +160,13 @@ function drawPartings(random: Random, { network, phases, faults }: Manifest): Fa
 }
 
 /** The certificate of a vendor or a user is renewed, revoked, replaced, or revoked and then replaced. */
-function drawPeople(random: Random, { load, phases, faults }: Manifest): Fault[] {
+function drawPeople(random: Random, { load, phases }: Manifest): Fault[] {
   const member = random.pick(load.channels ? ['till', 'client-1'] : ['vendor-1', 'user-1'])
-  // nobody books the deposits for a user's new key again
-  const isBankOld = faults.some(fault => fault.action === 'oldSnapshot' && fault.nodes.includes('bank'))
   const steps = random.pick([
     ['revoke'],
     // users of a load are no processes that could be started again, and channels belong to a key
     ...(member === 'user-1' ? [] : [['renew'], ['renew', 'revoke']]),
-    ...(load.channels || (member === 'user-1' && isBankOld) ? [] : [['admit'], ['revoke', 'admit']]),
+    ...(load.channels ? [] : [['admit'], ['revoke', 'admit']]),
   ] as ('revoke' | 'renew' | 'admit')[][])
   const times = steps.map(() => random.below(phases.faults)).sort((a, b) => a - b)
   return steps.map((action, at) => ({ ...once, at: times[at]!, action, member }))

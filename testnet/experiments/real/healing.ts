@@ -43,12 +43,13 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
 
 /** Waits for new certificates, and does what their parties need if an old store came in between. */
 export async function finishCertifying(context: FaultContext): Promise<void> {
-  const { field } = context
+  const { field, purchases } = context
   await field.whenCertified()
   for (const name of field.parties) if (field.problem(name) === 'store_behind') await bringBack(context, name)
   // an old copy of a bank lacks the accounts that were opened since
-  if (field.files.banks.some(({ name }) => field.replaced.has(name)) && field.newAccounts.size > 0)
-    await openAccounts(field.files, [...field.newAccounts]).catch(unlessBug)
+  if (!field.files.banks.some(({ name }) => field.replaced.has(name))) return
+  await openAccounts(field.files, [...field.newAccounts]).catch(unlessBug)
+  await purchases.reopenAccounts().catch(unlessBug)
 }
 
 /** An auditor that was started while its bank was away finds out later that its store is old, and ends. */

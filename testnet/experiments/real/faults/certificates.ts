@@ -4,11 +4,12 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import * as authority from '../../../../cli/authority/authority.ts'
 import { readOwnCertificate } from '../../../../cli/shared/actor-home.ts'
+import { readJson } from '../../../../cli/shared/files.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
-import type { Actor } from '../../../network/folders.ts'
+import { type Actor, writeJson } from '../../../network/folders.ts'
 import { acceptAuditor } from '../../../network/vendors.ts'
 import { pause } from '../../../shared/waiting.ts'
 import { type Begin, type FaultContext, nothingToEnd } from './fault.ts'
@@ -95,6 +96,15 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
   return { nodes: [member], text: `certificate of ${member} renewed`, end: nothingToEnd }
 }
 
+/** A recovery needs it for the tokens that it signed. No thief has used it, so all publications are the bank's own. */
+function keepFormerKey({ folder, keyFile, configFile }: Actor, file: string): void {
+  fs.renameSync(keyFile, path.join(folder, file))
+  const { formerKeys = [], ...config } = readJson(configFile, 'bad_config') as {
+    readonly formerKeys?: readonly object[]
+  }
+  writeJson(configFile, { ...config, formerKeys: [...formerKeys, { key: file, upTo: Number.MAX_SAFE_INTEGER }] })
+}
+
 /** A bank, an auditor or a vendor goes on with a new key, and with its store. */
 async function replaceKey({ field, random, signal }: FaultContext, asking: Asking, name: string): Promise<void> {
   const { kind, folder } = field.actor(name)
@@ -105,6 +115,7 @@ async function replaceKey({ field, random, signal }: FaultContext, asking: Askin
   field.revoked.delete(name)
   if (kind === 'vendor') field.newAccounts.add(field.actor(name))
   await field.restart(name, () => {
+    if (kind === 'bank') keepFormerKey(field.actor(name), `${path.basename(out)}.json`)
     for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
   })
 }
