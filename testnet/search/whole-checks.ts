@@ -23,13 +23,18 @@ import { thiefClient } from '../load/thief.ts'
 /** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
 const numbersOnce: Checker = run => {
   const inquiry = new Inquiry('I7', 'no bank or auditor signs two records under one number')
-  // a lost store's last record may be undecided, so whoever finds out late may have used its number again
-  const late = [...eventsOf(run, 'life')].filter(({ state, code }) => state === 'ends' && code === 'store_behind')
-  const excused = [floodClient, ...late.map(({ node }) => node).filter(node => harmedIn(run).has(node))]
-  for (const { signer, kind, number, refusal, digest } of eventsOf(run, 'record')) {
+  const losses = [...eventsOf(run, 'fault')].filter(
+    ({ action, edge }) => harmsStores.includes(action) && edge === 'begins',
+  )
+  const decidedAt = new Map<string, number>()
+  for (const { at, signer, kind, number, refusal, digest } of eventsOf(run, 'record')) {
     inquiry.checked += 1
-    if (refusal === 'number_used' && !excused.includes(signer))
-      inquiry.broken(`${signer} signed ${kind} ${number} once more: ${brief(digest)} was refused for it`)
+    const place = `${signer} ${kind} ${number}`
+    if (refusal === undefined) decidedAt.set(place, at)
+    if (refusal !== 'number_used' || signer === floodClient) continue
+    // nobody can tell the successor of a lost store about a record that is undecided yet
+    if (losses.some(loss => loss.nodes.includes(signer) && loss.at < decidedAt.get(place)!)) continue
+    inquiry.broken(`${signer} signed ${kind} ${number} once more: ${brief(digest)} was refused for it`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'record'))
   return inquiry.finding()

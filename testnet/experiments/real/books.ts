@@ -28,7 +28,7 @@ interface BankRow {
 }
 
 interface Reconciled {
-  readonly unchecked: readonly { readonly reason: string }[]
+  readonly unchecked: readonly { readonly check: string; readonly reason: string }[]
   readonly checks: readonly {
     readonly check: string
     readonly expected: string
@@ -98,12 +98,19 @@ async function issuedBy([bank, call]: readonly [string, Operator]): Promise<Bank
 }
 
 /** Has an auditor hold its books against those of its banks and of the vendors. */
-async function accountsOf({ files }: Market, auditor: string, signal: AbortSignal): Promise<MoneySeen['books']> {
+async function accountsOf(
+  { files }: Market,
+  auditor: string,
+  revoked: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<MoneySeen['books']> {
   const dir = auditor === files.auditor.name ? files.dir : actorNamed(files, auditor).folder
   const { output, errors } = await runProgram(['auditor', 'books', '--reconcile', '--dir', dir, '--json'], signal)
   const { checks, unchecked } = output === '' ? { checks: [], unchecked: [] } : (JSON.parse(output) as Reconciled)
-  if (checks.length === 0 || unchecked.length > 0)
-    throw new MupibError('unreachable', `${auditor} cannot reconcile: ${unchecked[0]?.reason ?? errors}`)
+  // a revoked till does not answer even its operator
+  const [missing] = unchecked.filter(({ check }) => ![...revoked].some(name => check === `what ${name} has delivered`))
+  if (checks.length === 0 || missing)
+    throw new MupibError('unreachable', `${auditor} cannot reconcile: ${missing?.reason ?? errors}`)
   return checks.map(({ check, expected, found, faults: [fault] }) => {
     return { name: `${check} (${auditor})`, left: expected, right: found, fault }
   })
@@ -113,11 +120,12 @@ async function accountsOf({ files }: Market, auditor: string, signal: AbortSigna
 export async function readBooks(
   network: Market,
   users: readonly WalletShopper[],
+  revoked: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<BooksSeen> {
   const issued = (await Promise.all([...network.banks].map(issuedBy))).flat()
   const accounts = (
-    await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, signal)))
+    await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, revoked, signal)))
   ).flat()
   const insurance = await Promise.all(
     [...network.auditors].map(async ([name, auditor]) => {
@@ -177,7 +185,7 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
 /** Counts every token where its holder, the bank or the ledger has it. */
 export function countMoney(
   { issued, filled, abandoned, accounts }: BooksSeen,
-  { consumed, returned, late }: StoredChain,
+  { records, consumed, returned, late }: StoredChain,
   holders: readonly Shopper[],
 ): MoneySeen {
   const sum = (of: (row: BankRow) => number): number => issued.reduce((total, row) => total + of(row), 0)
@@ -198,6 +206,13 @@ export function countMoney(
   // of what was spent, the bank has kept what nobody redeemed in time
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
   const paid = sum(row => (row.expired > 0 ? 0 : row.redeemed))
+  const published = records.filter(({ kind, refusal }) => kind === 'publication' && refusal === undefined).length
+  const known = {
+    name: 'the banks know their publications',
+    left: `${published}`,
+    right: `${issued.length}`,
+    fault: undefined,
+  }
   return {
     issued: sum(row => row.issued),
     held: held.reduce((total, { free }) => total + free, 0),
@@ -206,6 +221,6 @@ export function countMoney(
     redeemed,
     takenBack: sum(row => row.returned),
     expiredUnspent: sum(row => row.expired) + unbooked.length,
-    books: accounts,
+    books: [...accounts, known],
   }
 }
