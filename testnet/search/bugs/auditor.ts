@@ -1,5 +1,5 @@
 // Bugs in the auditor: queues, trust, restarts, and what it owes and is owed.
-import { bug, bugInDeath, change, type PlantedBug } from './change.ts'
+import { bug, bugInDeath, bugInLoss, change, type PlantedBug } from './change.ts'
 
 const queues = 'cli/auditor/queues.ts'
 const userQueue = 'cli/auditor/user-queue.ts'
@@ -151,5 +151,10 @@ export const auditorBugs: readonly PlantedBug[] = [
       '      this.#options.onFailure(failure)\n',
       '      this.#options.onFailure(failure)\n      if (BUG) for (const number of left) left.delete(number) && this.open.delete(number)\n',
     ),
+  ),
+  bugInLoss(
+    'bank-asked-once',
+    'an auditor that starts while its bank is away never finds out that its store is old',
+    change('cli/auditor/store-check.ts', 'while (!(await ask()))', 'while (BUG || !(await ask()))'),
   ),
 ]

@@ -1,5 +1,5 @@
 // Bugs in the bank: money that is paid, refunded or kept when it should not be.
-import { bug, bugInDeath, change, type PlantedBug } from './change.ts'
+import { bug, bugInDeath, bugInLossOf, change, type PlantedBug } from './change.ts'
 
 const redemption = 'cli/bank/redemption.ts'
 const issuing = 'cli/bank/issuing.ts'
@@ -101,5 +101,14 @@ export const bankBugs: readonly PlantedBug[] = [
     'channel-never-settled',
     'the bank asks for no settlement of a channel that nobody closed',
     change('cli/bank/channels.ts', 'if (due >= now) break', 'if (due >= now || BUG) break'),
+  ),
+  bugInLossOf(/^bank/)(
+    'bank-goes-on-behind',
+    'a bank goes on with an old store after the ledger has refused a number as used',
+    change(
+      'cli/shared/own-records.ts',
+      "if (refused.refusal === 'number_used')",
+      "if (refused.refusal === 'number_used' && !BUG)",
+    ),
   ),
 ]

@@ -128,4 +128,27 @@ export const shopBugs: readonly PlantedBug[] = [
       '    const stored = this.#persist(effects)\n    if (!BUG) await stored\n',
     ),
   ),
+  bug(
+    'restored-tokens-unchecked',
+    'a restored wallet spends tokens that wait in the queue of its auditor',
+    change('cli/wallet/restored.ts', "&& atAuditor[at] === 'unknown' &&", "&& (atAuditor[at] === 'unknown' || BUG) &&"),
+  ),
+  bug(
+    'later-orders-not-found',
+    'a restored wallet never gets the tokens that were ordered after its backup',
+    change(
+      'cli/wallet/orders.ts',
+      'if (time === undefined) continue',
+      'if (time === undefined || (!forgotten && BUG)) continue',
+    ),
+  ),
+  bug(
+    'order-follows-wallet',
+    'a wallet repeats an open order at the bank that it names now, and pays twice',
+    change(
+      'cli/wallet/orders.ts',
+      'const bank = book.bankOf(entry)',
+      'const bank = book.bankOf(entry) !== home.own.bank && BUG ? home.own.bank : book.bankOf(entry)',
+    ),
+  ),
 ]
