@@ -68,7 +68,7 @@ export class LostPayments {
 
   /** A restored wallet that was told that its tokens are unused may have spent them again, and would be charged. */
   #isUsable(payment: PresentedPayment): boolean {
-    return isInTime(payment) && !this.#context.store.hasVouchedFor(toHex(payment.holder))
+    return isInTime(payment) && payment.time > this.#context.store.vouchedUpTo(toHex(payment.holder))
   }
 
   /** Returns the statement if this auditor signed it and it is about this payment; undefined otherwise. */

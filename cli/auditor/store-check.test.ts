@@ -2,9 +2,10 @@
 import * as fs from 'node:fs'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
+import { signStatement } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { Bank } from '../bank/bank.ts'
-import { openAccount } from '../testing/bank.ts'
+import { endMember, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, writeHome } from '../testing/homes.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
 import type { PaymentEntry } from '../wallet/entries.ts'
@@ -108,11 +109,13 @@ it('stops although the bank has paid many newer transfers, and there was another
   await expect(auditor.failed).rejects.toMatchObject(behind)
 })
 
-it('stops for what a former bank has paid', async () => {
+it.for([restoreCopy, wipe])('stops for what a former bank has paid: %o', async lose => {
   await buy(3n)
+  // or it might bring the sale back first
+  await kiosk.stop()
   await openAccount(second, world.net, 'auditor', 'auditor', 100, keyOf('auditor'))
   auditor = await world.restartAuditor(store => {
-    restoreCopy(store)
+    lose(store)
     writeHome(world.net, 'auditor', { bank: 'bank-2', services: '../services.json' })
   })
   await expect(auditor.failed).rejects.toMatchObject(behind)
@@ -124,6 +127,21 @@ it('goes on with its newest store when the bank is back', async () => {
   expect(auditor.status()).toMatchObject({ isStoreChecked: false })
   bankIsBack()
   await isChecked()
+})
+
+it('does not wait for a bank that has ended', async () => {
+  await restartWithoutBank(asItIs)
+  endMember(world.net, 'bank')
+  await isChecked()
+})
+
+it('starts although a thief has had a payment paid that it had rejected', async () => {
+  const { digest: payload } = await buy(3n)
+  const { payments } = auditor.context.store
+  const approval = payments.authorization(payload)!
+  const rejection = signStatement({ ...approval.statement, answer: 'not_queued' }, auditor.home.key)
+  await auditor.context.store.write([payments.putAuthorization(rejection)])
+  await expect(world.restartAuditor(asItIs)).resolves.toBeDefined()
 })
 
 it('takes an empty store for a new one once the bank is back, so that tills bring their sales', async () => {
@@ -151,6 +169,7 @@ it('puts no lost payment into a block once it has called its tokens unused', asy
   await kiosk.stop()
   auditor = await world.restartAuditor(wipe, true)
   expect([await stateOfFirstToken(), await later(stateOfFirstToken)]).toEqual(['unsure', 'unknown'])
+  auditor = await world.restartAuditor(asItIs, true)
   await world.till('kiosk')
   await vi.waitFor(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
   expect(auditor.status()).toMatchObject({ queued: 0 })

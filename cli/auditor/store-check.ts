@@ -28,10 +28,13 @@ export class StoreCheck {
   readonly #context: Context
   readonly #closing = new AbortController()
   readonly #caller: CallerIdentity
+  /** As it was at the start: what the own bank says about a new store excuses nothing at the others. */
+  readonly #recoveredAt: number
   readonly #asking: Promise<void>[] = []
 
   constructor(context: Context, checks: CertificateChecks) {
     this.#context = context
+    this.#recoveredAt = context.store.recoveredAt()
     this.#caller = { identity: identityOf(context.home), checks, limitMs: bankMsMax, signal: this.#closing.signal }
   }
 
@@ -49,8 +52,8 @@ export class StoreCheck {
       this.#keepAsking(bankMsMax, () => this.#askOwnBank())
     }
     // The auditor may have had its account there. Their silence holds nothing up, since any bank could keep silent.
-    for (const { name, hasEnded } of home.members.all('bank'))
-      if (name !== home.own.bank && !hasEnded) this.#keepAsking(otherBankMsMax, () => this.#ask(name, [anyTime]))
+    for (const { name } of home.members.all('bank'))
+      if (name !== home.own.bank) this.#keepAsking(otherBankMsMax, () => this.#ask(name, [anyTime]))
   }
 
   #keepAsking(capMs: number, ask: () => Promise<boolean>): void {
@@ -79,9 +82,10 @@ export class StoreCheck {
     return true
   }
 
-  /** Asks a bank for its newest transfers from before each of these times. Returns whether it has answered. Throws `store_behind`. */
+  /** Asks a bank for its newest transfers from before each of these times. Returns whether it has answered, or never will. Throws `store_behind`. */
   async #ask(bank: string, times: readonly number[]): Promise<boolean> {
     const { store, home, log } = this.#context
+    if (home.members.hasEnded('bank', bank)) return true
     const asked = Promise.all(times.map(time => newestTransfers(this.#caller, home, bank, time)))
     const newest = await asked.catch(error => log({ kind: 'bank_unasked', bank, code: toMupibError(error).code }))
     if (!newest) return false
@@ -94,9 +98,9 @@ export class StoreCheck {
   #isLost({ payload, time, bank, signer }: Transfer): boolean {
     const { store, home } = this.#context
     // a vendor can bring what a lost store had signed at any time, and a thief can sign more
-    if (time <= store.recoveredAt() || (bank !== home.own.bank && home.members.isRevoked(signer))) return false
-    const answer = store.payments.authorization(payload)?.statement.answer
-    return answer !== 'approved' && answer !== 'pending'
+    if (time <= this.#recoveredAt || (bank !== home.own.bank && home.members.isRevoked(signer))) return false
+    // any answer will do, since a recovery could not change it
+    return store.payments.authorization(payload) === undefined
   }
 
   async close(): Promise<void> {

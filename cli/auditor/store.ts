@@ -204,10 +204,10 @@ export class AuditorStore {
     return time === undefined ? drop(key) : put(key, new Writer(8).u64(time).finish())
   }
 
-  /** Returns whether this user was told since the last recovery that tokens are unused. */
-  hasVouchedFor(user: string): boolean {
+  /** Returns the time of the last recovery after which this user was told that tokens are unused; 0 if there was none. */
+  vouchedUpTo(user: string): number {
     const row = this.database.get(actorKey(actorPrefixes.vouched, user))
-    return row !== undefined && new Reader(row).u64() === this.recoveredAt()
+    return row ? new Reader(row).u64() : 0
   }
 
   putVouchedFor(user: string): WriteOp {

@@ -44,7 +44,7 @@ async function consumedTokens(auditor: Auditor, user: string, bank: string, publ
 async function vouchFor(context: Context, user: string): Promise<boolean> {
   const { store, home, uncheckedUpTo } = context
   if (uncheckedUpTo > 0 || Date.now() <= store.recoveredAt() + home.genesis.timing.paymentMs) return false
-  if (!store.hasVouchedFor(user)) await context.write([{ operations: [store.putVouchedFor(user)] }])
+  if (store.vouchedUpTo(user) < store.recoveredAt()) await context.write([{ operations: [store.putVouchedFor(user)] }])
   return true
 }
 

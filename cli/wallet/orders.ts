@@ -136,7 +136,7 @@ export class Orders {
       if (isNewer && !wasRefused) await doubtTokens(book)
       const time = wasRefused ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
       if (time === undefined) continue
-      const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank: bank } as const
+      const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank } as const
       const found = { ...heading, order, count, publication: undefined }
       await (forgotten ? book.drop(forgotten, found) : book.note(found))
     }

@@ -121,7 +121,7 @@ async function sendReturn(parties: Counterparties, bank: string, { payment }: Re
   return refunded
 }
 
-/** Returns that one attempt sends. A bank could have one sent for every token, by calling one of them used each time. */
+/** How many returns one attempt sends. A bank could have one sent for every token, by calling one of them used each time. */
 const roundsMax = 3
 
 /** Sends a return and stores its result. Throws what asking the bank throws. */
