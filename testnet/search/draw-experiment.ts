@@ -128,6 +128,7 @@ function withRestores(random: Random, manifest: Manifest): Manifest {
 function withTwoBanks(random: Random, manifest: Manifest): Manifest {
   const { network, load } = manifest
   const hit = random.pick(['bank', 'bank-2'])
+  // wherever a fault names the bank
   const faults: Fault[] = JSON.parse(JSON.stringify(manifest.faults), (_, value) => (value === 'bank' ? hit : value))
   const party = random.pick(['users', 'users', 'auditor', load.channels ? 'till' : 'vendor-1'])
   if (!faults.some(({ action }) => action === 'oldWallet') && random.chance(0.7))
