@@ -136,7 +136,7 @@ export async function checkRestored(
   )
   if (free.length + used.length > 0) await book.apply({ type: 'check', free, used })
   if (atAuditor.some((state, at) => state === 'unsure' && atBank[at] === 'unknown'))
-    throw new MupibError('too_early', `${home.own.auditor} has a new store, and may still hear of earlier payments`, {
-      hint: `mupib user recover again, in ${Math.ceil(home.genesis.timing.paymentMs / 1_000)} s at the latest`,
+    throw new MupibError('too_early', `${home.own.auditor} may still hear of payments that its store lacks`, {
+      hint: `mupib user recover again in ${Math.ceil(home.genesis.timing.paymentMs / 1_000)} s, or when the auditor's bank is back`,
     })
 }
