@@ -15,6 +15,7 @@ import { lockName, wasLocked } from './folder-lock.ts'
 import {
   type Actor,
   type Byzantine,
+  defaultBanks,
   type NetworkFiles,
   type NetworkNames,
   networkFiles,
@@ -86,7 +87,6 @@ interface NetworkIdentity {
 const defaultBlockSize = 100
 /** A fifth, as in table 2 of the first paper. */
 const defaultWithholding = 2_000
-const defaultBanks: readonly string[] = ['bank']
 const defaultAuditors: readonly string[] = ['auditor']
 /** Dispute window that a local vendor asks for, in milliseconds: short, so that one can watch a channel end. */
 const localWindowMs = 5_000

@@ -31,6 +31,7 @@ export interface Actor {
 }
 
 export const defaultVendors = 2
+export const defaultBanks: readonly string[] = ['bank']
 
 /** Names of the processes that a network is made of. */
 export interface NetworkNames {
@@ -142,7 +143,7 @@ export function networkFiles(dir: string, names: NetworkNames): NetworkFiles {
   const byzantine = names.byzantine ?? {}
   const seed = names.seed ?? 1
   const validators = names.validators.map(name => validatorAt(root, name, byzantine, seed))
-  const banks = (names.banks ?? ['bank']).map(name => actorAt(root, name, 'bank', name))
+  const banks = (names.banks ?? defaultBanks).map(name => actorAt(root, name, 'bank', name))
   const auditors = names.auditors.map(name => actorAt(root, name, 'auditor', name))
   const vendors = names.vendors.map(name => actorAt(root, name, 'vendor', path.join('vendors', name)))
   const relay = names.relay
@@ -201,7 +202,7 @@ export function openNetwork(dir: string): NetworkFiles {
   const {
     version,
     validators,
-    banks = ['bank'],
+    banks = defaultBanks,
     auditors,
     vendors,
     relay,
@@ -259,6 +260,12 @@ export function withVendor(network: NetworkFiles, name: string): NetworkFiles {
 /** Writes a JSON file whole or not at all, in a form for people. */
 export function writeJson(file: string, content: unknown): void {
   writeAtomic(file, `${toJson(content, 2)}\n`)
+}
+
+/** Gives some fields of a config file new values, which may depend on the old content. Throws `bad_config`. */
+export function editConfig<T extends object>(file: string, change: (config: T) => Partial<T>): void {
+  const config = readJson(file, 'bad_config') as T
+  writeJson(file, { ...config, ...change(config) })
 }
 
 /** The named process of the network. Throws `not_found`. */

@@ -6,7 +6,15 @@ import { readJson } from '../../cli/shared/files.ts'
 import { openAccounts } from './accounts.ts'
 import { stopActor } from './control.ts'
 import { actorConfig } from './create.ts'
-import { type Actor, actorNamed, type NetworkFiles, withVendor, writeJson, writeNetworkFile } from './folders.ts'
+import {
+  type Actor,
+  actorNamed,
+  editConfig,
+  type NetworkFiles,
+  withVendor,
+  writeJson,
+  writeNetworkFile,
+} from './folders.ts'
 import { type Progress, startServices } from './network.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 
@@ -32,8 +40,7 @@ export async function makeVendor(
 
 /** Adds an auditor to those that a vendor accepts, from its next start on. */
 export function acceptAuditor({ configFile }: Actor, auditor: string): void {
-  const config = readJson(configFile, 'bad_config') as { readonly auditors: readonly string[] }
-  writeJson(configFile, { ...config, auditors: [...new Set([...config.auditors, auditor])] })
+  editConfig<{ auditors: string[] }>(configFile, ({ auditors }) => ({ auditors: [...new Set([...auditors, auditor])] }))
 }
 
 /**

@@ -23,9 +23,7 @@ import { thiefClient } from '../load/thief.ts'
 /** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
 const numbersOnce: Checker = run => {
   const inquiry = new Inquiry('I7', 'no bank or auditor signs two records under one number')
-  const losses = [...eventsOf(run, 'fault')].filter(
-    ({ action, edge }) => harmsStores.includes(action) && edge === 'begins',
-  )
+  const losses = harmsIn(run)
   const decidedAt = new Map<string, number>()
   for (const { at, signer, kind, number, refusal, digest } of eventsOf(run, 'record')) {
     inquiry.checked += 1
@@ -149,9 +147,12 @@ const honestNeverBlamed: Checker = run => {
 
 const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'wipe']
 
-/** Returns whose store was damaged or replaced. */
-const harmedIn = (run: Run): ReadonlySet<string> =>
-  new Set([...eventsOf(run, 'fault')].flatMap(({ action, nodes }) => (harmsStores.includes(action) ? nodes : [])))
+/** Returns the beginnings of faults that damaged or replaced stores. */
+const harmsIn = (run: Run) =>
+  [...eventsOf(run, 'fault')].filter(({ action, edge }) => harmsStores.includes(action) && edge === 'begins')
+
+/** Returns whose stores those were. */
+const harmedIn = (run: Run): ReadonlySet<string> => new Set(harmsIn(run).flatMap(({ nodes }) => nodes))
 
 const isAuditorHarmed = (run: Run): boolean => [...harmedIn(run)].some(name => name.startsWith('auditor'))
 

@@ -1,5 +1,6 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
+import type { Reconciled } from '../../../cli/auditor/reconcile.ts'
 import type { StatementOfJson } from '../../../cli/bank/json.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { eventOf } from '../../../cli/wallet/rules.ts'
@@ -25,16 +26,6 @@ interface BankRow {
   readonly redeemed: number
   readonly returned: number
   readonly expired: number
-}
-
-interface Reconciled {
-  readonly unchecked: readonly { readonly check: string; readonly reason: string }[]
-  readonly checks: readonly {
-    readonly check: string
-    readonly expected: string
-    readonly found: string
-    readonly faults: readonly string[]
-  }[]
 }
 
 interface AuditorBooks {

@@ -4,12 +4,11 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import * as authority from '../../../../cli/authority/authority.ts'
 import { readOwnCertificate } from '../../../../cli/shared/actor-home.ts'
-import { readJson } from '../../../../cli/shared/files.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
-import { type Actor, writeJson } from '../../../network/folders.ts'
+import { type Actor, editConfig } from '../../../network/folders.ts'
 import { acceptAuditor } from '../../../network/vendors.ts'
 import { pause } from '../../../shared/waiting.ts'
 import { type Begin, type FaultContext, nothingToEnd } from './fault.ts'
@@ -99,10 +98,9 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
 /** A recovery needs it for the tokens that it signed. No thief has used it, so all publications are the bank's own. */
 function keepFormerKey({ folder, keyFile, configFile }: Actor, file: string): void {
   fs.renameSync(keyFile, path.join(folder, file))
-  const { formerKeys = [], ...config } = readJson(configFile, 'bad_config') as {
-    readonly formerKeys?: readonly object[]
-  }
-  writeJson(configFile, { ...config, formerKeys: [...formerKeys, { key: file, upTo: Number.MAX_SAFE_INTEGER }] })
+  editConfig<{ formerKeys?: object[] }>(configFile, ({ formerKeys = [] }) => ({
+    formerKeys: [...formerKeys, { key: file, upTo: Number.MAX_SAFE_INTEGER }],
+  }))
 }
 
 /** A bank, an auditor or a vendor goes on with a new key, and with its store. */

@@ -1,18 +1,17 @@
 // Parties that name another bank or auditor while they still have business with the former one, and then the former one again.
 
 import * as path from 'node:path'
-import { readJson } from '../../../../cli/shared/files.ts'
-import { writeJson } from '../../../network/folders.ts'
+import { editConfig } from '../../../network/folders.ts'
 import type { Begin, FaultContext } from './fault.ts'
 
 type Role = 'bank' | 'auditor'
 
 /** Has the party in a folder name the bank or auditor that comes so many places after its present one. */
 function nameAnother({ field: { files } }: FaultContext, folder: string, role: Role, places: 1 | -1): void {
-  const file = path.join(folder, 'config.json')
-  const config = readJson(file, 'bad_config') as Record<Role, string>
   const names = files[`${role}s`].map(({ name }) => name)
-  writeJson(file, { ...config, [role]: names.at((names.indexOf(config[role]) + places) % names.length) })
+  editConfig<Record<Role, string>>(path.join(folder, 'config.json'), config => ({
+    [role]: names.at((names.indexOf(config[role]) + places) % names.length),
+  }))
 }
 
 async function change(context: FaultContext, party: string, role: Role): ReturnType<Begin<'changeBank'>> {
