@@ -3,9 +3,9 @@ import type { EngineRun } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/manifest.ts'
 import { loadSimulated } from '../simulated/build.ts'
 import { type PlantedBug, patchesOf, plant } from './bugs/change.ts'
+import { checkWhole } from './checks/index.ts'
 import { drawExperiment } from './draw-experiment.ts'
 import { plantedBugs } from './planted-bugs.ts'
-import { checkWhole } from './whole-checks.ts'
 
 export interface WholeResult {
   readonly seed: number

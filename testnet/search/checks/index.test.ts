@@ -1,7 +1,7 @@
 // Rules of the search alone: a history in which each holds, and what breaks it.
 import { expect, test } from 'vitest'
-import type { HistoryEvent, Run, Seen } from '../experiments/history.ts'
-import { checkWhole } from './whole-checks.ts'
+import type { HistoryEvent, Run, Seen } from '../../experiments/history.ts'
+import { checkWhole } from './index.ts'
 
 type Of<Type extends Seen['type']> = Extract<Seen, { readonly type: Type }>
 

@@ -1,0 +1,214 @@
+// Rules of money that follow from the expiries, trust and dispute windows of a run's records.
+import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt } from '../../experiments/checkers/inquiry.ts'
+import type { Checker } from '../../experiments/history.ts'
+import { floodClient } from '../../load/flood-records.ts'
+import { thiefClient } from '../../load/thief.ts'
+import { harmedIn, isAuditorHarmed } from './stores.ts'
+
+/** I6: what expired unspent is the bank's. */
+const expiredStay: Checker = run => {
+  const inquiry = new Inquiry('I6', 'no token is consumed after its expiry')
+  const honest = new Set(honestOf(run))
+  const times = new Map<number, number>()
+  for (const { node, height, time } of eventsOf(run, 'final')) if (honest.has(node)) times.set(height, time)
+  const expiries = new Map<string, number>()
+  for (const event of eventsOf(run, 'record')) {
+    if (event.expiry !== undefined && event.refusal === undefined)
+      expiries.set(`${event.signer}-${event.number}`, event.expiry)
+    const time = times.get(event.height) ?? 0
+    for (const serial of event.consumed ?? []) {
+      const expiry = expiries.get(serial.slice(0, serial.lastIndexOf('-')))
+      if (expiry === undefined) continue
+      inquiry.checked += 1
+      if (time > expiry) inquiry.broken(`token ${serial} was consumed ${time - expiry} ms after its expiry`)
+    }
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'consumed token'))
+  return inquiry.finding()
+}
+
+/** W after a block by eq. 7 with neutral trust, rounded down. */
+function nextBlockSize(w0: number, blockSize: number, gammaBefore: number, gammaAfter: number): number {
+  if (gammaAfter === gammaBefore) return blockSize
+  if (blockSize === 0 || gammaAfter > w0) return 0
+  return Number((BigInt(blockSize) * BigInt(w0 + 1 - gammaAfter)) / BigInt(w0 + 1 - gammaBefore))
+}
+
+/**
+ * I6: what an auditor delivers without a verdict stays below the W that it knew. Payments are queued while a block is in flight, so that W from
+ * before the auditor's last block counts. All auditors of a drawn experiment have the same neutral terms.
+ */
+const exposureBounded: Checker = run => {
+  const inquiry = new Inquiry('I6', 'what an auditor delivers before the verdict stays below W')
+  const statuses = new Map<string, { w0: number; blockSize: number }>()
+  const known = new Map<string, number[]>()
+  const harmed = harmedIn(run)
+  for (const { block, signer, number, refusal } of eventsOf(run, 'record')) {
+    if (!block || refusal !== undefined) continue
+    const { user, tokens, pending, gammaBefore, gammaAfter, w0 } = block
+    const status = statuses.get(user) ?? { w0: w0 ?? 0, blockSize: w0 ?? 0 }
+    const ofAuditor = known.get(`${signer}/${user}`) ?? []
+    // what a lost store had delivered comes on top
+    const bound = (ofAuditor.at(-2) ?? status.w0) * (harmed.has(signer) ? 2 : 1)
+    inquiry.checked += 1
+    const delivered = tokens - pending
+    if (delivered > 0 && delivered >= bound && signer !== thiefClient && signer !== floodClient)
+      inquiry.broken(
+        `block ${number} of ${signer} for ${brief(user)} holds ${delivered} delivered tokens, W was ${bound}`,
+      )
+    const blockSize = nextBlockSize(status.w0, status.blockSize, gammaBefore, gammaAfter)
+    statuses.set(user, { w0: status.w0, blockSize })
+    known.set(`${signer}/${user}`, [...ofAuditor, blockSize])
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'token block'))
+  return inquiry.finding()
+}
+
+/** I6: whoever has to wait for the verdict gets nothing for tokens that nobody can use. */
+const waitingDecided: Checker = run => {
+  const inquiry = new Inquiry('I6', 'a payment that waits for its verdict is delivered only if its tokens are valid')
+  // after the loss of its store, an auditor names the block in every answer that it reads from the ledger
+  const since = isAuditorHarmed(run) ? (phaseAt(run, 'healed') ?? 0) : Number.NEGATIVE_INFINITY
+  for (const { at, latencyMs, user, payment, behaviour, outcome, waited } of eventsOf(run, 'payment')) {
+    if (!waited || at - latencyMs <= since) continue
+    inquiry.checked += 1
+    if (outcome === 'delivered' && (behaviour === 'altered' || behaviour === 'forged'))
+      inquiry.broken(`payment ${brief(payment ?? '')} of ${user} is delivered, although its tokens are ${behaviour}`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'payment'))
+  return inquiry.finding()
+}
+
+/** I6: nobody finds fault with honest payments: no verdict charges for them, no auditor suspects them or their vendors. */
+const honestNeverBlamed: Checker = run => {
+  const inquiry = new Inquiry('I6', 'nobody is blamed for an honest payment')
+  const honest = new Map<string, string>()
+  for (const { user, key, isHonest } of eventsOf(run, 'user')) if (isHonest) honest.set(key, user)
+  for (const { block, signer, number, refusal } of eventsOf(run, 'record')) {
+    const user = block && honest.get(block.user)
+    if (!user || refusal !== undefined) continue
+    inquiry.checked += 1
+    const charged = block.gammaAfter - block.gammaBefore
+    if (charged > 0) inquiry.broken(`block ${number} of ${signer} charges ${user} with ${charged} tokens`)
+  }
+  const names = new Set(honest.values())
+  const payments = new Set<string>()
+  for (const { user, behaviour, reason, payment = '' } of eventsOf(run, 'payment')) {
+    if (!names.has(user) || behaviour !== 'honest') continue
+    payments.add(payment)
+    if (reason === 'store_behind') inquiry.broken(`the wallet of ${user} takes its store for an old copy`)
+    if (['invalid_tokens', 'blocked', 'block_invalid'].includes(reason ?? ''))
+      inquiry.broken(`payment ${brief(payment)} of ${user} is declined: ${reason}`)
+  }
+  // a stolen payment is evidence against the thief
+  const isRobbed = [...eventsOf(run, 'record')].some(({ signer }) => signer === thiefClient)
+  for (const { auditor, kind, payment, faults } of eventsOf(run, 'finding')) {
+    // and tokens that expired in its queue are evidence against the auditor
+    const isOwnFault = faults?.every(reason => reason === 'expired')
+    if (payments.has(payment) && !isOwnFault && !(isRobbed && kind === 'invalid_tokens'))
+      inquiry.broken(`${auditor} finds ${kind} in payment ${brief(payment)}, which is honest`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'token block'))
+  return inquiry.finding()
+}
+
+/** I6: whoever alters tokens is charged for each. Every payment of a load is signed by its user. */
+const alteredCharged: Checker = run => {
+  const inquiry = new Inquiry('I6', 'altered tokens are charged to whoever spends them')
+  for (const { block, signer, number, refusal } of eventsOf(run, 'record')) {
+    if (!block || refusal !== undefined) continue
+    inquiry.checked += block.altered
+    const charged = block.gammaAfter - block.gammaBefore
+    if (charged < block.altered)
+      inquiry.broken(`block ${number} of ${signer} has ${block.altered} altered tokens and charges ${charged}`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'altered token'))
+  return inquiry.finding()
+}
+
+/** I2: a token is a duplicate of one that was consumed, and of nothing else. */
+const duplicatesFounded: Checker = run => {
+  const inquiry = new Inquiry('I2', 'a duplicate names the record that consumed the token')
+  for (const { signer, number, unfounded = [] } of eventsOf(run, 'record')) {
+    inquiry.checked += 1
+    for (const serial of unfounded) inquiry.broken(`block ${number} of ${signer}: ${serial} was not consumed before`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'record'))
+  return inquiry.finding()
+}
+
+/** Milliseconds between two blocks that count as an outage as far as they are more: deadlines are extended by it. */
+const quietMs = 20_000
+
+/** F1: a till has the whole window for its answer to a close, and nobody more. */
+const windowsKept: Checker = run => {
+  const inquiry = new Inquiry('F1', 'a close can be answered during its window, and settled after it')
+  const times = new Map<number, number>()
+  for (const { height, time } of eventsOf(run, 'final')) times.set(height, time)
+  const outages = (from: number, to: number): number => {
+    let sum = 0
+    for (let height = from + 1; height <= to; height++)
+      sum += Math.max(0, (times.get(height) ?? 0) - (times.get(height - 1) ?? 0) - quietMs)
+    return sum
+  }
+  const windows = new Map<string, number>()
+  const closes = new Map<string, number>()
+  for (const { channel: step, height, refusal } of eventsOf(run, 'record')) {
+    if (!step || refusal !== undefined) continue
+    const { channel, form, windowMs } = step
+    if (windowMs !== undefined) windows.set(channel, windowMs)
+    if (form === 'client') closes.set(channel, height)
+    const closedAt = closes.get(channel)
+    if (closedAt === undefined || (form !== 'vendor' && form !== 'settle')) continue
+    inquiry.checked += 1
+    const passed = (times.get(height) ?? 0) - (times.get(closedAt) ?? 0) - outages(closedAt, height)
+    const isOver = passed > windows.get(channel)!
+    if (isOver !== (form === 'settle'))
+      inquiry.broken(`channel ${brief(channel)}: a claim by ${form} is taken ${passed} ms after the close`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'answered close'))
+  return inquiry.finding()
+}
+
+/** F1: the one unit at risk is for those who are cheated or cut off. No client of a load skips a payment. */
+const nothingDropped: Checker = run => {
+  const inquiry = new Inquiry('F1', 'an honest till drops no payment, and a joint close pays for all that it served')
+  const honest = new Set([...eventsOf(run, 'channel')].flatMap(one => (one.tillIs === 'honest' ? [one.channel] : [])))
+  for (const { channel, code } of eventsOf(run, 'denied'))
+    if (honest.has(channel) && code === 'out_of_order') inquiry.broken(`channel ${brief(channel)} lacks a payment`)
+  const served = new Map([...eventsOf(run, 'service')].map(({ channel, arrived }) => [channel, arrived]))
+  for (const { channel, by, index } of eventsOf(run, 'channelStatus')) {
+    if (!honest.has(channel) || by !== 'joint') continue
+    inquiry.checked += 1
+    if (index < (served.get(channel) ?? 0))
+      inquiry.broken(`channel ${brief(channel)} is closed at ${index}, after ${served.get(channel)} units`)
+  }
+  return inquiry.finding()
+}
+
+/** I6: auditors have their time to redeem spent tokens before the bank keeps what is left. */
+const keptInTime: Checker = run => {
+  const inquiry = new Inquiry('I6', 'the bank keeps the money of unspent tokens when auditors have had their time')
+  const expiries = new Map<string, number>()
+  for (const { kind, signer, number, expiry } of eventsOf(run, 'record'))
+    if (kind === 'publication' && expiry !== undefined) expiries.set(`${signer}-${number}`, expiry)
+  for (const { bank, publication, time, redemptionMs } of eventsOf(run, 'kept')) {
+    inquiry.checked += 1
+    const earlyMs = (expiries.get(`${bank}-${publication}`) ?? 0) + redemptionMs - time
+    if (earlyMs > 0) inquiry.broken(`${bank} keeps what is left of publication ${publication} ${earlyMs} ms too early`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'publication'))
+  return inquiry.finding()
+}
+
+export const moneyCheckers = [
+  expiredStay,
+  exposureBounded,
+  waitingDecided,
+  honestNeverBlamed,
+  alteredCharged,
+  duplicatesFounded,
+  windowsKept,
+  nothingDropped,
+  keptInTime,
+]

@@ -1,0 +1,199 @@
+// Rules of progress: nothing stays open, nobody waits for long, and in the end all are at rest.
+import { waitMsMax } from '../../../cli/auditor/intake.ts'
+import { pauses } from '../../../cli/vendor/retries.ts'
+import { recoveryOf } from '../../experiments/checkers/healing.ts'
+import {
+  brief,
+  counted,
+  eventsOf,
+  firstFinals,
+  honestFinals,
+  honestOf,
+  Inquiry,
+  phaseAt,
+  revokedIn,
+} from '../../experiments/checkers/inquiry.ts'
+import type { Checker, Run } from '../../experiments/history.ts'
+import { floodClient } from '../../load/flood-records.ts'
+import { noReceipt, notInBackup } from '../../load/shopper.ts'
+import { harmedIn, isAuditorHarmed } from './stores.ts'
+
+/** Milliseconds until a till asks an auditor again that was away for long. A user asks the till about as often. */
+const askedAgainMs = 2 * pauses.capMs
+
+/** I9: with everybody back, nothing stays open. A bank or an auditor that stays revoked may leave something. */
+const allFinished: Checker = run => {
+  const inquiry = new Inquiry('I9', 'what was begun comes to its end')
+  if (revokedIn(run).some(name => /^(bank|auditor)/.test(name))) return inquiry.finding()
+  inquiry.checked = 1
+  for (const { what } of eventsOf(run, 'unfinished')) inquiry.broken(what)
+  const honest = new Set([...eventsOf(run, 'user')].flatMap(({ user, isHonest }) => (isHonest ? [user] : [])))
+  const harmed = harmedIn(run)
+  // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later
+  const isLost = isAuditorHarmed(run)
+  const healedAt = phaseAt(run, 'healed') ?? 0
+  const isRemoved = [...eventsOf(run, 'fault')].some(({ action }) => action === 'remove')
+  // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
+  let isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
+  let pledged = 0
+  for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
+    const mayBeLost = at - latencyMs <= healedAt
+    if (isLost && mayBeLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
+    if (outcome !== 'unknown' || reason === notInBackup) continue
+    // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
+    if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue
+    isAllTold = false
+    // nor does a revoked one give receipts
+    if (reason === noReceipt && revokedIn(run).includes(vendor)) continue
+    // A user of the load gives up some time after the deadline, even if everybody is still away or has just come back. A removed
+    // auditor does not hear of that, and keeps a long poll open.
+    const pollMs = isRemoved ? waitMsMax : 0
+    if (honest.has(user) && !isLost && at > healedAt + askedAgainMs + pollMs)
+      inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)
+  }
+  for (const { money } of eventsOf(run, 'money'))
+    if (isAllTold && money.queued > pledged)
+      inquiry.broken(`${money.queued} tokens were spent or given back, and never came to the ledger`)
+  return inquiry.finding()
+}
+
+/**
+ * I9 for each record: with everybody back, nobody waits for a verdict much longer than for the first one after the faults. Latencies of auditors
+ * begin when they hand a block in, or start again with it. A record that the leader lacks takes four more messages: to a validator, its
+ * announcement, a request and the answer.
+ */
+const decidedSoon: Checker = run => {
+  const inquiry = new Inquiry('I9', 'after healing every record is decided as soon as the first one has to be')
+  const healedAt = phaseAt(run, 'healed')
+  const recovery = recoveryOf(run)
+  if (healedAt === undefined || !recovery) return inquiry.finding()
+  const boundMs = recovery.boundMs + 4 * run.linkMs
+  const decided = new Map<string, number>()
+  for (const { at, records } of eventsOf(run, 'final'))
+    for (const record of records) if (!decided.has(record)) decided.set(record, at)
+  const handedIn = new Map<string, number>()
+  for (const { at, record } of eventsOf(run, 'invoke')) if (!handedIn.has(record)) handedIn.set(record, at)
+  for (const { record, latencyMs } of eventsOf(run, 'verdict'))
+    handedIn.set(record, (decided.get(record) ?? 0) - latencyMs)
+  const faultsMs = healedAt - (phaseAt(run, 'faults') ?? 0)
+  for (const { record, latencyMs } of eventsOf(run, 'verdict'))
+    if (latencyMs > faultsMs + boundMs)
+      inquiry.broken(
+        `the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms, the faults ${Math.round(faultsMs)} ms`,
+      )
+  for (const [record, since] of handedIn) {
+    const at = decided.get(record)
+    if (at === undefined || at <= healedAt) continue
+    inquiry.checked += 1
+    const waited = Math.round(at - Math.max(since, healedAt))
+    if (waited > boundMs) inquiry.broken(`record ${brief(record)} waited ${waited} ms, where ${boundMs} ms are allowed`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'record'))
+  return inquiry.finding()
+}
+
+/** Time for an answer's way to its client, and for asking another validator if one goes away; in milliseconds. */
+const answerMs = 500
+
+/**
+ * I9: no validator can hold an answer back. Once all honest ones have decided a record, its client knows. A probe has only half of the validators,
+ * so after a restart it may have to dial its only honest one again.
+ */
+const answeredSoon: Checker = run => {
+  const inquiry = new Inquiry('I9', 'a client has its answer once the honest validators have decided')
+  const decided = new Map<string, Map<string, number>>()
+  for (const { node, at, records } of honestFinals(run))
+    for (const record of records) decided.set(record, (decided.get(record) ?? new Map()).set(node, at))
+  const restarts = [...eventsOf(run, 'life')].filter(
+    ({ node, state }) => state === 'ready' && run.validators.includes(node),
+  )
+  const calls = new Map([...eventsOf(run, 'invoke')].map(event => [event.call, event]))
+  for (const { call, at } of eventsOf(run, 'return')) {
+    const { record, at: askedAt } = calls.get(call)!
+    const times = [...(decided.get(record)?.values() ?? [])]
+    if (times.length < honestOf(run).length) continue
+    inquiry.checked += 1
+    const dialled = restarts.flatMap(restart => (restart.at < at ? [restart.at + run.redialCapMs] : []))
+    const waited = Math.round(at - Math.max(askedAt, ...times, ...dialled))
+    if (waited > answerMs) inquiry.broken(`the answer to record ${brief(record)} took ${waited} ms more`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'answer'))
+  return inquiry.finding()
+}
+
+/** I9: whoever has nothing to decide does nothing: validators make an empty block only now and then. */
+const restsInTheEnd: Checker = run => {
+  const inquiry = new Inquiry('I9', 'with nothing left to decide the network is at rest')
+  for (const { node, views, ms } of eventsOf(run, 'rest')) {
+    inquiry.checked += 1
+    if (views > 2) inquiry.broken(`${node} goes through ${views} views in ${ms} ms, with nothing to decide`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'node'))
+  return inquiry.finding()
+}
+
+/** Counts the blocks of floods that lack a predecessor in the end. A dead certificate gets refusals even for those. */
+function orphansIn(run: Run): number {
+  const asked = [...eventsOf(run, 'fault')].filter(({ action, edge }) => action === 'revoke' && edge === 'begins')
+  const revoked = [...eventsOf(run, 'record')].filter(({ kind, refusal }) => kind === 'revocation' && !refusal)
+  if (revoked.length === asked.length && asked.some(({ nodes }) => nodes.includes(floodClient))) return 0
+  const answered = new Map([...eventsOf(run, 'record')].map(event => [event.digest, event]))
+  const heads = new Map<string, number>()
+  for (const { block, signer, number, refusal } of answered.values())
+    if (block && signer === floodClient && refusal === undefined) heads.set(block.user, number)
+  return [...eventsOf(run, 'flooded')].filter(
+    ({ record, user, number }) => !answered.has(record) && number > (heads.get(user) ?? 0) + 1,
+  ).length
+}
+
+/** I12: at rest, all validators hold the same pending records, and only such as cannot be decided. */
+const onlyOrphansWait: Checker = run => {
+  const inquiry = new Inquiry('I12', 'at rest only records without a predecessor are pending, and at every validator')
+  const orphans = orphansIn(run)
+  const rests = [...eventsOf(run, 'rest')]
+  const most = Math.max(...rests.map(({ pending }) => pending))
+  for (const { node, pending } of rests) {
+    inquiry.checked += 1
+    if (pending > orphans) inquiry.broken(`${node} holds ${pending} records, where ${orphans} lack a predecessor`)
+    else if (pending < most) inquiry.broken(`${node} holds ${pending} records, and another ${most}`)
+  }
+  return inquiry.finding()
+}
+
+/** I9: schedules with expensive records have no other faults. A record then waits for the view that runs and for its own. */
+const forgeriesDelayNobody: Checker = run => {
+  const inquiry = new Inquiry('I9', "one client's expensive records do not cost others a view timeout")
+  const isFlooded = [...eventsOf(run, 'fault')].some(({ text }) => text.includes('forgeries'))
+  if (!isFlooded || run.adversaries.length > 0) return inquiry.finding()
+  for (const { record, latencyMs } of eventsOf(run, 'verdict')) {
+    inquiry.checked += 1
+    if (latencyMs > 2 * run.timeoutMs)
+      inquiry.broken(`the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms`)
+  }
+  const finals = firstFinals(run).filter(({ at }) => at > (phaseAt(run, 'faults') ?? 0))
+  for (const [at, { view }] of finals.slice(1).entries())
+    if (view > finals[at]!.view + 1) inquiry.broken(`view ${view - 1} timed out`)
+  return inquiry.finding()
+}
+
+/** I12: whoever can have false claims submitted uses up what banks and auditors need for true ones. */
+const claimsChecked: Checker = run => {
+  const inquiry = new Inquiry('I12', 'no bank or auditor submits a claim that proves nothing')
+  for (const { kind, signer, refusal = '' } of eventsOf(run, 'record')) {
+    if (kind !== 'channelClose') continue
+    inquiry.checked += 1
+    if (['bad_signature', 'bad_proof', 'too_many'].includes(refusal))
+      inquiry.broken(`${signer} submits a claim: ${refusal}`)
+  }
+  return inquiry.finding()
+}
+
+export const progressCheckers = [
+  allFinished,
+  decidedSoon,
+  answeredSoon,
+  restsInTheEnd,
+  onlyOrphansWait,
+  forgeriesDelayNobody,
+  claimsChecked,
+]

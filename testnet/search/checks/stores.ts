@@ -1,0 +1,62 @@
+// Rules for what a store keeps across the death of its process.
+import { brief, counted, eventsOf, Inquiry } from '../../experiments/checkers/inquiry.ts'
+import type { Checker, Run } from '../../experiments/history.ts'
+import { floodClient } from '../../load/flood-records.ts'
+
+const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'wipe']
+
+/** Returns the beginnings of faults that damaged or replaced stores. */
+const harmsIn = (run: Run) =>
+  [...eventsOf(run, 'fault')].filter(({ action, edge }) => harmsStores.includes(action) && edge === 'begins')
+
+/** Returns whose stores those were. */
+export const harmedIn = (run: Run): ReadonlySet<string> => new Set(harmsIn(run).flatMap(({ nodes }) => nodes))
+
+export const isAuditorHarmed = (run: Run): boolean => [...harmedIn(run)].some(name => name.startsWith('auditor'))
+
+/** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
+const numbersOnce: Checker = run => {
+  const inquiry = new Inquiry('I7', 'no bank or auditor signs two records under one number')
+  const losses = harmsIn(run)
+  const decidedAt = new Map<string, number>()
+  for (const { at, signer, kind, number, refusal, digest } of eventsOf(run, 'record')) {
+    inquiry.checked += 1
+    const place = `${signer} ${kind} ${number}`
+    if (refusal === undefined) decidedAt.set(place, at)
+    if (refusal !== 'number_used' || signer === floodClient) continue
+    // nobody can tell the successor of a lost store about a record that is undecided yet
+    if (losses.some(loss => loss.nodes.includes(signer) && loss.at < decidedAt.get(place)!)) continue
+    inquiry.broken(`${signer} signed ${kind} ${number} once more: ${brief(digest)} was refused for it`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'record'))
+  return inquiry.finding()
+}
+
+/** Why a process may refuse to start only if its store was damaged or replaced. */
+const storeCodes: readonly (string | undefined)[] = ['store_behind', 'store_corrupt', 'conflict', 'bug']
+
+/** I4: whoever ends or crashes with a store in good order starts again. */
+const startsAgain: Checker = run => {
+  const inquiry = new Inquiry('I4', 'a process starts again after whatever ended it')
+  const harmed = harmedIn(run)
+  for (const { node, state, code } of eventsOf(run, 'life')) {
+    if (state === 'starts') inquiry.checked += 1
+    if (state === 'suspended' && !harmed.has(node)) inquiry.broken(`${node} lacks a vote that it has sent`)
+    const isEnd = state === 'refuses' || state === 'ends'
+    if (isEnd && storeCodes.includes(code) && !harmed.has(node)) inquiry.broken(`${node} ${state}: ${code}`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'start'))
+  return inquiry.finding()
+}
+
+/** I7: a permission to rejoin that stayed in a store would also apply to an old copy of it. */
+const rejoinsOnce: Checker = run => {
+  const inquiry = new Inquiry('I7', 'a permission to rejoin is for one start')
+  for (const { node, mayRejoin } of eventsOf(run, 'store')) {
+    inquiry.checked += 1
+    if (mayRejoin && !run.lost.includes(node)) inquiry.broken(`the store of ${node} may still rejoin`)
+  }
+  return inquiry.finding()
+}
+
+export const storeCheckers = [numbersOnce, startsAgain, rejoinsOnce]
