@@ -26,8 +26,6 @@ export interface MoneySeen {
 
 /** A decided token block, as far as the auditor's trust goes. Numbers of tokens. */
 export interface BlockSeen {
-  /** The user's key in hex. */
-  readonly user: string
   readonly tokens: number
   /** Of the payment that waited for the verdict; 0 if none did. */
   readonly pending: number
@@ -109,7 +107,9 @@ export type Seen =
       readonly channel?: ChannelStep | undefined
       /** Of a publication: the ledger refuses its tokens after this, in milliseconds since 1970. */
       readonly expiry?: number | undefined
-      /** Of a token block: whose it is, how much of it waited for the verdict, and what the user is charged for. */
+      /** Of a token block, also a refused one: the user's key in hex. Blocks are numbered for each user. */
+      readonly user?: string | undefined
+      /** Of a token block that was not refused: how much of it waited for the verdict, and what the user is charged for. */
       readonly block?: BlockSeen | undefined
     }
   /** A vote of a node, as another one holds it. */

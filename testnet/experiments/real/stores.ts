@@ -121,25 +121,26 @@ class Members {
 /** What rules about expiry and trust need to know of a record. */
 function detailsOf(
   record: LedgerRecord,
-  user: TrustStep | undefined,
+  trust: TrustStep | undefined,
   altered: number,
-): Pick<StoredRecord, 'expiry' | 'block' | 'channel'> {
+): Pick<StoredRecord, 'expiry' | 'user' | 'block' | 'channel'> {
   if (record.kind === 'publication') return { expiry: record.expiry }
   if (record.kind === 'channelClose') return { channel: { channel: record.channel, form: record.claim.form } }
   if (record.kind === 'channelOpen')
     return { channel: { channel: channelDigest(record.terms), form: 'open', windowMs: record.terms.windowMs } }
-  if (record.kind !== 'tokenBlock' || !user) return {}
+  if (record.kind !== 'tokenBlock') return {}
+  const user = toHex(record.user)
+  if (!trust) return { user }
   const { transactions, pending, terms } = record
   const block = {
-    user: toHex(user.key),
     tokens: transactions.reduce((sum, { tokens }) => sum + tokens.length, 0),
     pending: pending ? transactions.at(-1)!.tokens.length : 0,
     altered,
-    gammaBefore: user.gammaBefore,
-    gammaAfter: user.gammaAfter,
+    gammaBefore: trust.gammaBefore,
+    gammaAfter: trust.gammaAfter,
     w0: terms?.w0,
   }
-  return { block }
+  return { user, block }
 }
 
 /** What a stopped validator's store answers to each of these records; undefined if it has no answer. */

@@ -15,7 +15,7 @@ const record = (kind: string, height: number, more: Partial<Of<'record'>>): Of<'
   ...{ refusal: undefined, ...more },
 })
 
-const block = { user: 'u', tokens: 3, pending: 0, altered: 1, gammaBefore: 0, w0: 9 }
+const block = { tokens: 3, pending: 0, altered: 1, gammaBefore: 0, w0: 9 }
 
 /** Returns the rules that a history breaks, of those that a part of a history can break. */
 function broken(...seen: readonly Seen[]): string[] {
@@ -60,4 +60,14 @@ test('the bank keeps nothing before auditors have had their time', () => {
       ...{ type: 'kept', bank: 'bank', publication: 1, time, redemptionMs: 1_000 },
     })
   expect([kept(6_000), kept(5_999)].map(({ length }) => length)).toEqual([0, 1])
+})
+
+test('a number may be used again only if its own record was undecided when the store was lost', () => {
+  const loss: Seen = { type: 'fault', fault: 0, action: 'wipe', edge: 'begins', nodes: ['auditor'], text: '' }
+  const first = (user: string, height: number): Seen => record('tokenBlock', height, { user, number: 1 })
+  const again = record('tokenBlock', 3, { user: 'a', number: 1, refusal: 'number_used' })
+  expect(broken(loss, first('a', 1), again)).toEqual([])
+  expect(broken(first('a', 1), loss, first('b', 2), again)).toEqual([
+    'no bank or auditor signs two records under one number',
+  ])
 })

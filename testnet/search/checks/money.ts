@@ -43,9 +43,9 @@ const exposureBounded: Checker = run => {
   const statuses = new Map<string, { w0: number; blockSize: number }>()
   const known = new Map<string, number[]>()
   const harmed = harmedIn(run)
-  for (const { block, signer, number, refusal } of eventsOf(run, 'record')) {
+  for (const { user = '', block, signer, number, refusal } of eventsOf(run, 'record')) {
     if (!block || refusal !== undefined) continue
-    const { user, tokens, pending, gammaBefore, gammaAfter, w0 } = block
+    const { tokens, pending, gammaBefore, gammaAfter, w0 } = block
     const status = statuses.get(user) ?? { w0: w0 ?? 0, blockSize: w0 ?? 0 }
     const ofAuditor = known.get(`${signer}/${user}`) ?? []
     // what a lost store had delivered comes on top
@@ -84,9 +84,9 @@ const honestNeverBlamed: Checker = run => {
   const inquiry = new Inquiry('I6', 'nobody is blamed for an honest payment')
   const honest = new Map<string, string>()
   for (const { user, key, isHonest } of eventsOf(run, 'user')) if (isHonest) honest.set(key, user)
-  for (const { block, signer, number, refusal } of eventsOf(run, 'record')) {
-    const user = block && honest.get(block.user)
-    if (!user || refusal !== undefined) continue
+  for (const { user: key = '', block, signer, number, refusal } of eventsOf(run, 'record')) {
+    const user = honest.get(key)
+    if (!user || !block || refusal !== undefined) continue
     inquiry.checked += 1
     const charged = block.gammaAfter - block.gammaBefore
     if (charged > 0) inquiry.broken(`block ${number} of ${signer} charges ${user} with ${charged} tokens`)

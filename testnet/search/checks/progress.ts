@@ -139,8 +139,8 @@ function orphansIn(run: Run): number {
   if (revoked.length === asked.length && asked.some(({ nodes }) => nodes.includes(floodClient))) return 0
   const answered = new Map([...eventsOf(run, 'record')].map(event => [event.digest, event]))
   const heads = new Map<string, number>()
-  for (const { block, signer, number, refusal } of answered.values())
-    if (block && signer === floodClient && refusal === undefined) heads.set(block.user, number)
+  for (const { user, signer, number, refusal } of answered.values())
+    if (user && signer === floodClient && refusal === undefined) heads.set(user, number)
   return [...eventsOf(run, 'flooded')].filter(
     ({ record, user, number }) => !answered.has(record) && number > (heads.get(user) ?? 0) + 1,
   ).length

@@ -19,9 +19,9 @@ const numbersOnce: Checker = run => {
   const inquiry = new Inquiry('I7', 'no bank or auditor signs two records under one number')
   const losses = harmsIn(run)
   const decidedAt = new Map<string, number>()
-  for (const { at, signer, kind, number, refusal, digest } of eventsOf(run, 'record')) {
+  for (const { at, signer, kind, user = '', number, refusal, digest } of eventsOf(run, 'record')) {
     inquiry.checked += 1
-    const place = `${signer} ${kind} ${number}`
+    const place = `${signer} ${kind} ${user} ${number}`
     if (refusal === undefined) decidedAt.set(place, at)
     if (refusal !== 'number_used' || signer === floodClient) continue
     // nobody can tell the successor of a lost store about a record that is undecided yet
