@@ -76,6 +76,12 @@ const encode = (value: unknown): Uint8Array => new TextEncoder().encode(toJson(v
 
 const bigintOf = (value: unknown): bigint => BigInt(String(value))
 
+const redeemedKey = ({ user, number, bank }: Omit<OpenRedemption, 'amount'>): Uint8Array =>
+  actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank))
+
+/** A name as a part of a key that no longer name begins with. */
+const ended = (name: string): Uint8Array => Buffer.from(`${name}\0`)
+
 export class MoneyStore {
   readonly #database: Database
 
@@ -104,15 +110,6 @@ export class MoneyStore {
     return put(actorKey(actorPrefixes.settlement, payload), encode(content))
   }
 
-  /** Returns when the bank carried out a transfer, which may be long after the payment was settled. */
-  paidAt({ payload, time }: Settlement): number {
-    return numberAt(this.#database, actorKey(actorPrefixes.paidLate, payload)) ?? time
-  }
-
-  putPaidLate(payload: Digest, time: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.paidLate, payload), time)
-  }
-
   async *settlements(): AsyncGenerator<Settlement> {
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.settlement)))
       yield this.#readSettlement(toHex(key.subarray(1)), row)
@@ -131,7 +128,7 @@ export class MoneyStore {
     return put(actorKey(actorPrefixes.vendorTotals, vendor), encode(totals))
   }
 
-  /** Returns the payments whose transfers are open or were recently confirmed, by number. */
+  /** Returns the payments whose transfers are open, by number. */
   async openTransfers(): Promise<Map<number, Digest>> {
     const open = new Map<number, Digest>()
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.openTransfer)))
@@ -148,13 +145,13 @@ export class MoneyStore {
     return drop(actorKey(actorPrefixes.openTransfer, number))
   }
 
-  /** Returns redemptions that are open or were recently confirmed, by number. */
+  /** Returns redemptions that are open, by number. */
   async openRedemptions(): Promise<Map<number, OpenRedemption>> {
     const open = new Map<number, OpenRedemption>()
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.openRedemption))) {
       const { amount, ...rest } = decodeJson(row)
       const redemption = { ...(rest as unknown as OpenRedemption), amount: bigintOf(amount) }
-      open.set(numberOfKey(key), { ...redemption, isRepeat: this.redeemedAt(redemption) !== undefined })
+      open.set(numberOfKey(key), { ...redemption, isRepeat: this.#database.get(redeemedKey(redemption)) !== undefined })
     }
     return open
   }
@@ -167,24 +164,35 @@ export class MoneyStore {
     return drop(actorKey(actorPrefixes.openRedemption, number))
   }
 
+  /** Records that a bank has confirmed a transfer. Times are milliseconds since 1970. */
+  putTransferred(payload: Digest, bank: string, time: number): WriteOp {
+    return put(actorKey(actorPrefixes.confirmed, ended(bank), time, payload))
+  }
+
   /** Records that the bank has paid. */
-  putRedeemed({ user, number, bank }: OpenRedemption, redeemed: Redeemed): WriteOp {
-    return put(actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank)), encode(redeemed))
+  putRedeemed({ user, number, bank, amount }: OpenRedemption, time: number): WriteOp[] {
+    return [
+      put(redeemedKey({ user, number, bank }), encode({ bank, amount, time } satisfies Redeemed)),
+      putNumber(actorKey(actorPrefixes.confirmed, ended(bank), time, user, number), amount),
+    ]
   }
 
-  /** Returns when the bank confirmed a redemption, in milliseconds since 1970; undefined if it has not. */
-  redeemedAt({ user, number, bank }: OpenRedemption): number | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank)))
-    return row && Number(decodeJson(row).time)
-  }
-
-  /** Yields what a bank has paid for since a time. */
-  async *redeemedSince(bank: string, time: number): AsyncGenerator<OpenRedemption> {
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.redeemed))) {
-      const redeemed = decodeJson(row)
-      if (redeemed.bank !== bank || Number(redeemed.time) < time) continue
-      const [user, number] = [toHex(key.subarray(1, 33)), numberOfKey(key.subarray(0, 41))]
-      yield { user, number, bank, amount: bigintOf(redeemed.amount), isRepeat: true }
+  /** Yields the orders that a bank has confirmed since a time, oldest first: transfers as digests of their payments. */
+  async *confirmedSince(
+    bank: string,
+    time: number,
+  ): AsyncGenerator<{ readonly order: Digest | OpenRedemption; readonly forget: WriteOp }> {
+    const gte = actorKey(actorPrefixes.confirmed, ended(bank), time)
+    for await (const [key, row] of this.#database.iterate({
+      ...actorRange(actorPrefixes.confirmed, ended(bank)),
+      gte,
+    })) {
+      const id = toHex(key.subarray(gte.length, gte.length + 32))
+      const order =
+        row.length === 0
+          ? id
+          : { user: id, number: numberOfKey(key), bank, amount: new Reader(row).amount(limits.amount), isRepeat: true }
+      yield { order, forget: drop(key) }
     }
   }
 

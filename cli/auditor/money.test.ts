@@ -13,7 +13,7 @@ import type { Identity } from '../shared/identity.ts'
 import { presentedToJson } from '../shared/payment.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
-import { weighNextRefusal } from '../testing/homes.ts'
+import { keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { kept } from '../testing/party-world.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { auditBooks } from './audit.ts'
@@ -232,11 +232,6 @@ describe('money', () => {
     await auditor.outbox.settled()
     const account = balance(auditor.home.key.publicKey)
     expect(balance(world.vendor.key.publicKey)).toBe(4n)
-    const { money, store: kept } = auditor.context
-    const [first] = [...(await money.openTransfers()).keys()]
-    const [redemption] = [...(await money.openRedemptions()).keys()]
-    // as if hundreds more had followed
-    if (isLong) await kept.write([money.dropOpenTransfer(first!), money.dropOpenRedemption(redemption!)])
     await world.restartBank(() => {
       fs.rmSync(store, { recursive: true })
       fs.renameSync(`${store}.copy`, store)
@@ -270,9 +265,6 @@ describe('money', () => {
     await world.buy(auditor, user, user.tokens.slice(1))
     await auditor.outbox.settled()
     expect(balance(world.vendor.key.publicKey)).toBe(2n)
-    const { money, store: kept } = auditor.context
-    const [first] = [...(await money.openTransfers()).keys()]
-    await kept.write([money.dropOpenTransfer(first!)])
     await world.restartBank(store => {
       fs.rmSync(store, { recursive: true })
       fs.renameSync(`${store}.copy`, store)
@@ -294,15 +286,37 @@ describe('money', () => {
     vi.spyOn(Date, 'now').mockImplementation(() => now() + 240_000)
     await auditor.flush()
     const paid = balance(auditor.home.key.publicKey)
-    const searched = vi.spyOn(auditor.context.money, 'redeemedSince')
     await world.restartBank(store => {
       fs.rmSync(store, { recursive: true })
       fs.renameSync(`${store}.copy`, store)
     })
     await auditor.flush()
-    // the newest few are repeated anyway
-    expect(searched).toHaveBeenCalledOnce()
     expect(balance(auditor.home.key.publicKey)).toBe(paid)
+  })
+
+  it('is ordered again in full, also if hundreds of orders followed the copy within seconds', async () => {
+    await started()
+    const auditor = await open({ trust: { w0: 400 }, withholding: 0 })
+    const user = await world.user(300)
+    await world.restartBank(keepCopy)
+    for (const token of user.tokens) await world.buy(auditor, user, [token])
+    await auditor.outbox.settled()
+    await world.restartBank(restoreCopy)
+    await auditor.flush()
+    expect(balance(world.vendor.key.publicKey)).toBe(300n)
+  })
+
+  it('is ordered again when the auditor starts', async () => {
+    await started()
+    const auditor = await open({ withholding: 0 })
+    const user = await world.user(1)
+    await world.restartBank(keepCopy)
+    await world.buy(auditor, user, user.tokens)
+    await auditor.outbox.settled()
+    await auditor.close()
+    await world.restartBank(restoreCopy)
+    opened.push(await world.auditorAt(auditor.home))
+    await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(1n), { timeout: 5_000 })
   })
 
   it('is ordered again only once from a bank that claims a loss in every reply, and confirms nothing', async () => {

@@ -1,10 +1,10 @@
 // Orders for banks: transfers to vendors (message 4) and redemptions (message 10). Each is stored with the decision
 // that causes it, and sent until the bank's signed reply confirms it, in order, by one worker for each kind and bank.
 //
-// A bank restored from a copy of its store lacks what it confirmed since. So recent orders are sent again whenever
-// either side has started, and all since the copy if the bank says that its books ended earlier. Repeating an order
-// changes nothing.
+// A bank restored from a copy of its store lacks what it confirmed since. So after each of its starts, orders that it
+// confirmed later than its books end are sent again. Repeating an order changes nothing.
 import { setTimeout as pause } from 'node:timers/promises'
+import type { WriteOp } from '../../node/storage/database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -16,6 +16,8 @@ import { type CallerIdentity, type Peer, signedCall } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { partsOf, sendParts } from '../shared/parts.ts'
 import { serviceNamed } from '../shared/services.ts'
+import { clockSkewMsMax } from '../shared/signed-http.ts'
+import { TurnOfEach } from '../shared/turn.ts'
 import type { Context } from './context.ts'
 import type { BankExposure } from './exposure.ts'
 import type { OpenRedemption, Settlement } from './money-store.ts'
@@ -26,12 +28,6 @@ import { type Done, Workers } from './worker.ts'
 const transfersMax = 256
 /** Characters of answers in one request; less than a server accepts as a body. */
 const answersCharsMax = 6 * 1024 * 1024
-
-/** How far the clocks of an auditor and a bank may differ, in milliseconds. */
-const clocksDifferMs = 60_000
-
-/** How many recently confirmed orders of each kind are kept, to be repeated. */
-const repeatedMax = 256
 
 /** After a bank's history was read, it waits so many times as long before it can have that done again. */
 const rest = { factor: 20, msMost: 120_000 } as const
@@ -56,8 +52,8 @@ export class Outbox implements Sender {
   readonly #closing = new AbortController()
   readonly #transfers: Workers<Settlement>
   readonly #redemptions: Workers<OpenRedemption>
-  /** When each bank last said that it started. */
-  readonly #startedAt = new Map<string, number>()
+  readonly #replies = new TurnOfEach<string>()
+  #asking: Promise<void> | undefined
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
   /** The last numbers given out. */
@@ -111,6 +107,7 @@ export class Outbox implements Sender {
   start(): void {
     this.#redemptions.start()
     this.#transfers.start()
+    this.#asking = this.askBanks().catch(error => this.#context.stopOn(error))
   }
 
   addTransfer(number: number, settlement: Settlement): void {
@@ -134,18 +131,19 @@ export class Outbox implements Sender {
   }
 
   /**
-   * Contacts the own bank and all whose tokens are accepted, so that one that was restored from a copy gets what the
-   * copy lacks even if nobody pays now.
+   * Contacts the own bank and all that have ever answered, so that one that was restored from a copy gets what the copy
+   * lacks even if nobody pays now.
    */
   async askBanks(): Promise<void> {
-    const { bank, bankLimits } = this.#context.home.own
-    const accepted = [...bankLimits.keys()].filter(name => this.#banks.of(name).limit > 0n)
-    await Promise.all([...new Set([bank, ...accepted])].map(name => this.#askBank(name)))
+    const { home, money } = this.#context
+    const mayLack = (name: string): boolean => name === home.own.bank || money.bankStart(name) !== undefined
+    await Promise.all(home.members.all('bank').flatMap(({ name }) => (mayLack(name) ? this.#askBank(name) : [])))
   }
 
   async #askBank(name: string): Promise<void> {
     try {
-      await this.#transfer(serviceNamed(this.#context.home.servicesFile, name, 'bank'), [])
+      const peer = serviceNamed(this.#context.home.servicesFile, name, 'bank')
+      await this.#heard(peer, await this.#transfer(peer, []), [])
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
     }
@@ -161,31 +159,29 @@ export class Outbox implements Sender {
   async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
-    const results = await this.#transfer(peer, transfers).catch((error: unknown) => {
+    const reply = await this.#transfer(peer, transfers).catch((error: unknown) => {
       if (part.length > 1 || !(error instanceof MupibError) || error.code !== 'conflict') throw error
       // a store that is now lost already had it paid, perhaps with different rounding
-      return [{ payload: part[0]![1].payload, state: 'repeated' }]
+      const startedAt = this.#context.money.bankStart(bank) ?? 0
+      return { startedAt, results: [{ payload: part[0]![1].payload, state: 'repeated' }] }
     })
-    const states = new Map(results.map(({ payload, state }) => [payload, state]))
+    const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
     const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
     const paid = part.filter(isPaid)
     const failed = part.find(transfer => !isPaid(transfer))
     if (failed) this.#transfers.of(bank).lastFailure = states.get(failed[1].payload)
     const { money } = this.#context
     const time = Date.now()
-    const operations = paid.flatMap(([number, settlement]) => [
-      ...forgettable(this.#transfers, number).map(n => money.dropOpenTransfer(n)),
-      // an order that waited this long cannot be in a copy that was made in the meantime
-      ...(time > settlement.time + clocksDifferMs ? [money.putPaidLate(settlement.payload, time)] : []),
+    const operations = paid.flatMap(([number, { payload }]) => [
+      money.dropOpenTransfer(number),
+      money.putTransferred(payload, bank, time),
     ])
-    await this.#context.write([{ operations }])
+    await this.#heard(peer, reply, operations)
     for (const [number] of paid) done(number)
   }
 
-  async #transfer(peer: Peer, transfers: readonly StatementJson[]): Promise<TransferReply['results']> {
-    const reply = await signedCall<TransferReply>(this.#caller, peer, 'POST', '/transfers', { transfers })
-    await this.#heard(peer, timeIn(reply, 'startedAt'))
-    return reply.results
+  #transfer(peer: Peer, transfers: readonly StatementJson[]): Promise<TransferReply> {
+    return signedCall(this.#caller, peer, 'POST', '/transfers', { transfers })
   }
 
   /** Yields as many redemptions at a time as fit into a request. */
@@ -210,7 +206,6 @@ export class Outbox implements Sender {
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
     const answers = part.map(({ answer }) => answer)
     const reply = await signedCall<RedemptionReply>(this.#caller, peer, 'POST', '/redemptions', { answers })
-    await this.#heard(peer, timeIn(reply, 'startedAt'))
     const { results } = reply
     const time = Date.now()
     const { money, log } = this.#context
@@ -226,12 +221,9 @@ export class Outbox implements Sender {
         return []
       }
       redeemed.push(part[at]!)
-      return [
-        ...forgettable(this.#redemptions, number).map(n => money.dropOpenRedemption(n)),
-        money.putRedeemed(redemption, { bank, amount: redemption.amount, time }),
-      ]
+      return [money.dropOpenRedemption(number), ...money.putRedeemed(redemption, time)]
     })
-    await this.#context.write([{ operations }])
+    await this.#heard(peer, reply, operations)
     for (const { number, redemption } of redeemed) {
       if (!redemption.isRepeat) this.#banks.add(bank, -redemption.amount)
       done(number)
@@ -239,92 +231,53 @@ export class Outbox implements Sender {
     if (redeemed.length > 0) this.#transfers.retry()
   }
 
-  /**
-   * A bank that has started since may have been restored from a copy, so repeat what it confirmed last, or everything
-   * that the copy lacks.
-   */
-  async #heard(peer: Peer, startedAt: number): Promise<void> {
-    const { money } = this.#context
-    const bank = peer.name
-    const known = this.#startedAt.get(bank) ?? money.bankStart(bank)
-    this.#startedAt.set(bank, startedAt)
-    if (known === startedAt) return
-    if (known !== undefined) {
-      // the bank may have been started several times since it was restored
-      const asked = signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`)
-      const booksUpTo = await asked
-        .then(reply => timeIn(reply, 'booksUpTo'))
-        .catch(error => {
-          this.#startedAt.set(bank, known)
-          throw error
-        })
-      let newest = 0
-      for (const [number, payload] of await money.openTransfers()) {
-        const settlement = money.settlement(payload)!
-        newest = Math.max(newest, money.paidAt(settlement))
-        const isTheirs = settlement.transfer!.statement.bank === bank
-        if (isTheirs && !this.#transfers.has(number)) this.#transfers.add(number, settlement)
-      }
-      for (const [number, redemption] of await money.openRedemptions()) {
-        if (redemption.bank !== bank) continue
-        newest = Math.max(newest, money.redeemedAt(redemption) ?? 0)
-        if (!this.#redemptions.has(number)) this.#redemptions.add(number, redemption)
-      }
-      if (newest > booksUpTo + clocksDifferMs) await this.#repeatSince(bank, booksUpTo - clocksDifferMs)
-    }
-    await this.#context.write([{ operations: [money.putBankStart(bank, startedAt)] }])
+  /** Stores what a bank has confirmed in a reply. Replies take turns, or a start could be noticed between a reply and its write. */
+  #heard(peer: Peer, reply: unknown, operations: readonly WriteOp[]): Promise<void> {
+    const startedAt = timeIn(reply, 'startedAt')
+    return this.#replies.run(peer.name, async () => {
+      const known = this.#context.money.bankStart(peer.name) ?? 0
+      if (known !== startedAt) await this.#repeatLost(peer, known, startedAt)
+      await this.#context.write([{ operations }])
+    })
   }
 
   /**
-   * Sends everything again that a bank had to do since a time, unless it is still open. A bank may claim a loss with
-   * every reply, so it has to wait between two.
+   * Opens the orders again that a bank may have lost at its starts since the known one. It may claim a start with every
+   * reply, so it has to wait between two.
    */
-  async #repeatSince(bank: string, time: number): Promise<void> {
+  async #repeatLost(peer: Peer, known: number, startedAt: number): Promise<void> {
     const { money, log } = this.#context
+    const bank = peer.name
+    const booksUpTo = timeIn(await signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`), 'booksUpTo')
     const restMs = (this.#restsUntil.get(bank) ?? 0) - performance.now()
     if (restMs > 0) await pause(restMs, undefined, { signal: this.#closing.signal })
     const begun = performance.now()
-    const nameOf = ({ user, number }: OpenRedemption): string => `${user}/${number}`
-    const open = new Set([
-      ...[...this.#transfers.of(bank).open.values()].map(({ payload }) => payload),
-      ...[...this.#redemptions.of(bank).open.values()].map(nameOf),
-    ])
-    const transfers: (readonly [number, Settlement])[] = []
-    for await (const settlement of money.settlements())
-      if (
-        money.paidAt(settlement) >= time &&
-        settlement.transfer?.statement.bank === bank &&
-        !open.has(settlement.payload)
-      )
-        transfers.push([this.next('transfer'), settlement])
+    const operations = [money.putBankStart(bank, startedAt)]
+    const transfers: OpenTransfer[] = []
     const redemptions: (readonly [number, OpenRedemption])[] = []
-    for await (const redemption of money.redeemedSince(bank, time))
-      if (!open.has(nameOf(redemption))) redemptions.push([this.next('redemption'), redemption])
-    const operations = [
-      ...transfers.map(([number, { payload }]) => money.putOpenTransfer(number, payload)),
-      ...redemptions.map(([number, redemption]) => money.putOpenRedemption(number, redemption)),
-    ]
+    // the bank would have refused the request if our clocks had differed by more
+    for await (const { order, forget } of money.confirmedSince(bank, Math.max(0, booksUpTo - clockSkewMsMax))) {
+      const isTransfer = typeof order === 'string'
+      const number = this.next(isTransfer ? 'transfer' : 'redemption')
+      if (isTransfer) transfers.push([number, money.settlement(order)!])
+      else redemptions.push([number, order])
+      operations.push(
+        forget,
+        isTransfer ? money.putOpenTransfer(number, order) : money.putOpenRedemption(number, order),
+      )
+    }
     await this.#context.write([{ operations }])
+    if (transfers.length + redemptions.length === 0) return
     this.#restsUntil.set(bank, performance.now() + Math.min(rest.factor * (performance.now() - begun), rest.msMost))
-    log({ kind: 'bank_behind', bank, transfers: transfers.length, redemptions: redemptions.length })
+    log({ kind: 'orders_repeated', bank, transfers: transfers.length, redemptions: redemptions.length })
     for (const [number, redemption] of redemptions) this.#redemptions.add(number, redemption)
     for (const [number, settlement] of transfers) this.#transfers.add(number, settlement)
   }
 
   async close(): Promise<void> {
     this.#closing.abort()
-    await Promise.all([this.#transfers.close(), this.#redemptions.close()])
+    await Promise.all([this.#transfers.close(), this.#redemptions.close(), this.#asking])
   }
-}
-
-/**
- * Returns the numbers that need not be kept once this one is confirmed: itself, if it is old, or the one that it
- * displaces among those to repeat.
- */
-function forgettable(workers: Pick<Workers<unknown>, 'has' | 'newest'>, number: number): number[] {
-  if (number <= workers.newest - repeatedMax) return [number]
-  const pushed = number - repeatedMax
-  return pushed < 1 || workers.has(pushed) ? [] : [pushed]
 }
 
 type OpenTransfer = readonly [number, Settlement]

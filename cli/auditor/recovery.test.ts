@@ -12,7 +12,7 @@ import { Bank } from '../bank/bank.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { endMember, identify, openAccount } from '../testing/bank.ts'
-import { keepCopy, payWith, userKey } from '../testing/homes.ts'
+import { keepCopy, payWith, restoreCopy, userKey } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
 import { Till } from '../vendor/till.ts'
@@ -114,6 +114,22 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
     fs.renameSync(`${store}.old`, store)
   })
   await vi.waitFor(() => expect(earned()).toBe(5n), { timeout: 15_000, interval: 100 })
+})
+
+it('a recovered auditor repeats the transfers of its lost store if the bank loses them, too', async () => {
+  let auditor = await world.auditor(20)
+  const kiosk = await world.till('kiosk')
+  const wallet = await world.wallet('alice')
+  await openAccounts()
+  await wallet.withdraw(10)
+  await world.restartBank(keepCopy)
+  await buy(wallet, 10n)
+  await auditor.outbox.settled()
+  await kiosk.stop()
+  auditor = await world.restartAuditor(wipe, true)
+  await world.restartBank(restoreCopy)
+  await auditor.flush()
+  expect(world.bank.account(toHex(kiosk.till.home.key.publicKey)).balance).toBe(8n)
 })
 
 it('an auditor gets back what it had approved, and who waited for it has the tokens again', async () => {

@@ -90,11 +90,18 @@ export class Settling {
     const isNew = transfer !== undefined && before?.transfer === undefined
     const totals = this.#totals.get(payee) ?? emptyTotals
     const due = amount * 10_000n
-    return this.#put(
+    const change = this.#put(
       { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now(), transfer },
       isNew ? { due: totals.due + due, paid: totals.paid + amount } : undefined,
       isNew && !isPaid,
     )
+    if (!isNew || !isPaid) return change
+    return {
+      operations: [
+        ...change.operations,
+        this.#context.money.putTransferred(payload, transfer.statement.bank, Date.now()),
+      ],
+    }
   }
 
   /** Returns whether a lost store had settled the payment and its vendor has not presented it again yet. */

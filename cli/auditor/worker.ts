@@ -186,10 +186,6 @@ export class Workers<T> {
     this.of(this.#options.bankOf(item)).add(number, item)
   }
 
-  has(number: number): boolean {
-    return this.#all.some(({ open }) => open.has(number))
-  }
-
   open(): T[] {
     return this.#all.flatMap(({ open }) => [...open.values()])
   }

@@ -23,7 +23,7 @@ const signedHeaders = {
 } as const
 
 /** How far a request's time may be from the receiver's clock, in milliseconds. */
-const clockSkewMsMax = 300_000
+export const clockSkewMsMax = 300_000
 const nonceBytes = 16
 
 export type Headers = Readonly<Record<string, string | string[] | undefined>>

@@ -60,10 +60,10 @@ export const actorPrefixes = {
   lostBlock: 0x44, // user (32), number (8) → digest of an own token block that the ledger holds and this store does not
   recovery: 0x45, // nothing → when the auditor continued without what an earlier store held, and whether that is finished; a bank has it only meanwhile
   bankStart: 0x46, // name of a bank → when it last started, in milliseconds
-  paidLate: 0x47, // payload digest (32) → when the bank paid the vendor, if that was long after the payment was settled
   bankLoss: 0x48, // user (32), number (8), name of a bank → what was delivered for tokens in the block that the bank had signed and not published
   uncheckedSince: 0x49, // nothing → since when the auditor has run without its bank's word that the store is no old copy
   vouched: 0x4a, // user (32) → the recovery after which the user was told that tokens are unused
+  confirmed: 0x4b, // name of a bank, 0, time (8), payload digest (32) or user (32) and number (8) → a transfer or a redemption that it confirmed then
   accusation: 0x42, // SHA-256 of a finding (32) → the evidence made from it
 
   sale: 0x50, // payload digest (32) → an accepted payment, with the presentation that the vendor signed
