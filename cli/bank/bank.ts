@@ -33,7 +33,7 @@ import { noAccountError } from './errors.ts'
 import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
 import { Issuing, tokensOf } from './issuing.ts'
-import { claimLostTokens, collectDebts } from './lost-tokens.ts'
+import { chargeLostTokens, claimLostTokens, collectDebts } from './lost-tokens.ts'
 import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
@@ -179,7 +179,7 @@ export class Bank {
       if (recover) await recoverIssued(context, client, bank.#returns)
       bank.#records.submitOpen('publication', bank.#publishUpTo)
       bank.#records.submitOpen('return')
-      await bank.#issuing.resume(recover)
+      await bank.#issuing.resume()
       await bank.#channels.resume(recover)
       await context.books.run(() => collectDebts(context))
       if (recover) await context.write([context.tokens.putRecovering(false)])
@@ -265,6 +265,7 @@ export class Bank {
    */
   async issue(request: IssueRequest): Promise<{ publication: number; count: number; order: string }> {
     const order = { ...request, order: request.order ?? randomBytes(orderBytes).toString('hex') }
+    await chargeLostTokens(this.#context, toHex(order.holder))
     return { publication: await this.#issuing.issue(order), count: order.count, order: order.order }
   }
 
@@ -289,6 +290,7 @@ export class Bank {
    */
   async ordersOf(holder: Uint8Array): Promise<PaidOrder[]> {
     const { tokens } = this.#context
+    await chargeLostTokens(this.#context, toHex(holder))
     const now = Date.now()
     const orders = await tokens.ordersOf(toHex(holder))
     const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? now) >= now
@@ -372,7 +374,8 @@ export class Bank {
   }
 
   /** Takes escrow and opens a channel. Throws like `Channels.open`. */
-  openChannel(request: OpeningRequest): Promise<ChannelShown> {
+  async openChannel(request: OpeningRequest): Promise<ChannelShown> {
+    await chargeLostTokens(this.#context, toHex(request.terms.client))
     return this.#channels.open(request)
   }
 

@@ -12,7 +12,7 @@ import { ChannelStore } from '../channel/escrow/store.ts'
 import { LedgerShares } from '../shared/ledger-shares.ts'
 import type { OwnRecordStore } from '../shared/own-record-store.ts'
 import type { PartyLog } from '../shared/party-log.ts'
-import { Turn } from '../shared/turn.ts'
+import { Turn, TurnOfEach } from '../shared/turn.ts'
 import { AccountStore } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import { BooksDraft } from './books-draft.ts'
@@ -41,6 +41,8 @@ export class Context {
   readonly books = new Turn()
   /** Holders of lost tokens are searched in these turns. A turn of `books` may run inside one. */
   readonly searches = new Turn()
+  /** Requests of a holder wait here for the one search that they need. */
+  readonly holders = new TurnOfEach<AccountId>()
   readonly #failure = withResolvers<never>()
   /** Rejects if the bank cannot continue because a write failed. */
   readonly failed = this.#failure.promise

@@ -43,19 +43,9 @@ export class Issuing {
     this.#value = value
   }
 
-  /**
-   * Publishes orders that an interruption left without a publication. With `recover`, nobody knows whether a lost
-   * store had already done so.
-   */
-  async resume(recover: boolean): Promise<void> {
-    const { tokens, log } = this.#context
-    const open = await tokens.openOrders()
-    if (!recover) await Promise.all(open.map(order => this.#make(order)))
-    else {
-      await this.#context.write(open.flatMap(order => tokens.putOrder({ ...order, refusal: 'store_behind' })))
-      for (const { holder, order, amount } of open)
-        log({ kind: 'order_unsettled', account: toHex(holder), order, amount })
-    }
+  /** Publishes orders that an interruption left without a publication. */
+  async resume(): Promise<void> {
+    await Promise.all((await this.#context.tokens.openOrders()).map(order => this.#make(order)))
   }
 
   /**
@@ -80,9 +70,8 @@ export class Issuing {
   checkRefused(holder: Uint8Array, order: string): PaidOrder {
     const paid = this.#context.tokens.order(toHex(holder), order)!
     if (paid.refusal === undefined) return paid
-    const refunded = paid.refusal !== 'store_behind'
-    const hint = refunded ? 'the money went back: try another order' : 'ask the operator of the bank'
-    throw new MupibError(paid.refusal, `order ${order} was refused: ${paid.refusal}`, { hint, refunded })
+    const hint = 'the money went back: try another order'
+    throw new MupibError(paid.refusal, `order ${order} was refused: ${paid.refusal}`, { hint, refunded: true })
   }
 
   async #pay(order: TokenOrder): Promise<PaidOrder> {

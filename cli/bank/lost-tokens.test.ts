@@ -12,6 +12,7 @@ import { createAmount } from '../../proto/money.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
+import { OwnRecords } from '../shared/own-records.ts'
 import { admit, identify, openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
 import { dyingAt, kept } from '../testing/party-world.ts'
@@ -167,4 +168,49 @@ it('and not for tokens that the copy had signed under a number that went to othe
   await buy(userKey('bob'), 4)
   await restart(copy)
   expect([balance(alice), balance(userKey('bob')), await faults()]).toEqual([10n, 6n, []])
+})
+
+it('also for tokens that the search among many accounts steps over', async () => {
+  for (const name of ['alice', 'bob', 'carol', 'dave']) await open(name, 1)
+  const copy = store.snapshot()
+  for (const [name, money] of Object.entries({ first: 1_000, second: 5 })) await open(name, money)
+  await Promise.all([buy(userKey('first'), 1_000), buy(userKey('second'), 5), buy(alice, 1)])
+  const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
+  const parties = { client: alice, vendor: shop, bank: keyOf('bank') }
+  const channel = createTestChannel(parties, { ...terms, unit: 1n, paymentsMax: 1 })
+  for (const spend of [() => buy(alice, 1), () => bank.openChannel(channel)]) {
+    await restart(copy.snapshot())
+    await openAccount(bank, net, 'vendor', 'shop')
+    await expect(spend()).rejects.toMatchObject({ code: 'insufficient_funds' })
+  }
+  await restart(copy)
+  expect(await bank.ordersOf(alice.publicKey)).toMatchObject([{ count: 1 }])
+})
+
+/** Has an order of alice paid, and leaves it without a publication. */
+async function leaveOpen(count: number, order: string): Promise<void> {
+  const dying = vi.spyOn(OwnRecords.prototype, 'next').mockImplementation(() => expect.unreachable('killed'))
+  await expect(bank.issue({ holder: alice.publicKey, count, order })).rejects.toThrow('killed')
+  dying.mockRestore()
+}
+
+it('and gets the tokens of an order that was paid and never published', async () => {
+  await open('alice', 10)
+  const order = 'ab'.repeat(16)
+  await leaveOpen(10, order)
+  await restart(store)
+  const { tokens } = await bank.issueFinal({ holder: alice.publicKey, count: 10, order })
+  expect([tokens.length, balance(alice), await faults()]).toEqual([10, 0n, []])
+})
+
+it('and finds them under the name of the order that had brought them', async () => {
+  await open('alice', 10)
+  const [first, second] = ['ff'.repeat(16), '00'.repeat(16)]
+  for (const order of [first, second]) await leaveOpen(5, order)
+  const copy = store.snapshot()
+  const take = (order: string) => bank.issueFinal({ holder: alice.publicKey, count: 5, order })
+  const { tokens } = await take(first)
+  await restart(copy)
+  expect((await take(first)).tokens).toEqual(tokens)
+  expect([(await take(second)).publication, balance(alice), await faults()]).toEqual([2, 0n, []])
 })

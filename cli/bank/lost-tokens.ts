@@ -75,10 +75,11 @@ function keyOf({ home, tokens }: Context, publication: number): SigningKey | und
 }
 
 /**
- * Assigns lost tokens to those who hold them, as orders still to be paid. With `opened`, the keys of a new account's
- * owner, looks only into publications in which those have a share. This may take long, so call it in no turn of `books`.
+ * Assigns lost tokens to those who hold them, as orders still to be paid. With `opened`, the keys of one owner, tries
+ * every token for those, and looks only into publications in which they have a share. During a recovery, tokens may be
+ * those of an open order. This may take long, so call it in no turn of `books`.
  */
-export function claimLostTokens(context: Context, opened?: readonly AccountId[]): Promise<void> {
+export function claimLostTokens(context: Context, opened?: readonly AccountId[], isRecovery = !opened): Promise<void> {
   return context.searches.run(async () => {
     const unclaimed = await context.tokens.unclaimed()
     const accounts = unclaimed.length === 0 ? [] : await context.accounts.accounts()
@@ -93,9 +94,28 @@ export function claimLostTokens(context: Context, opened?: readonly AccountId[])
         const issued = context.tokens.publication(publication)!
         const found = await findShares(context, issued, among, key)
         if (found.length === 0) break
-        await context.books.run(() => claimShares(context, issued, found, opened === undefined))
+        await context.books.run(() => claimShares(context, issued, found, isRecovery))
       }
     }
+  })
+}
+
+/**
+ * Charges a holder for lost tokens that the search among all accounts has stepped over, once after each recovery. Call it
+ * before the holder spends money or hears of its orders, and in no turn of `books`.
+ */
+export async function chargeLostTokens(context: Context, holder: AccountId): Promise<void> {
+  const { tokens, accounts } = context
+  const upTo = tokens.lastLost()
+  const isDone = (): boolean => tokens.searched(holder) >= upTo || !accounts.account(holder)
+  if (isDone()) return
+  await context.holders.run(holder, async () => {
+    if (isDone()) return
+    await claimLostTokens(context, [holder])
+    await context.books.run(async () => {
+      await collectDebts(context)
+      await context.write([tokens.putSearched(holder, upTo)])
+    })
   })
 }
 
@@ -108,12 +128,8 @@ async function claimShares(
   const { tokens } = context
   const { number: publication, value, hashes } = issued.record.record
   const debts = await tokens.debts()
-  const holders = new Set(found.map(({ holder }) => toHex(holder)))
-  const orders = (await Promise.all([...holders].map(holder => tokens.ordersOf(holder)))).flat()
-  // A recovery sets aside the copy's orders whose tokens it does not find. Those that are open after it are new.
-  const open = orders.filter(
-    ({ publication, refusal }) => refusal === 'store_behind' || (isRecovery && publication === 0 && !refusal),
-  )
+  // oldest first, as the lost store has published them; orders that are open after a recovery are new
+  const open = isRecovery ? await tokens.openOrders() : []
   const draft = context.draft()
   const claimed = found.map(share => {
     const account = toHex(share.holder)

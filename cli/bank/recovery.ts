@@ -1,6 +1,7 @@
 // `bank serve --recover`: restores publications and returns that only a lost store knew from the ledger, oldest
 // first, each in one write.
 import type { LedgerClient } from '../../node/client/types.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
 import { decodeRecord, type Publication, type Return, type SignedRecord } from '../../proto/records.ts'
@@ -42,6 +43,8 @@ export async function recoverIssued(context: Context, client: LedgerClient, retu
   const given = await lostRecords<Return>(context, client, 'return')
   for (const { signed, kept } of given) await returns.takeUp(signed, kept)
   await claimLostTokens(context)
+  // whatever stays open is filled next, so it must be certain that the lost store has not done so
+  for (const { holder } of await context.tokens.openOrders()) await claimLostTokens(context, [toHex(holder)], true)
   if (publications.length + given.length > 0)
     context.log({ kind: 'recovered', publications: publications.length, returns: given.length })
 }
@@ -59,6 +62,7 @@ function takeUpPublication(context: Context, { signed, kept }: LostRecord<Public
       tokens.putTokenUse(number, createTokenUse(count, { bank, value, expiry })),
       tokens.putExpiring(expiry, number),
       tokens.putUnclaimed(number),
+      tokens.putLastLost(number),
       records.putAnswer('publication', number, kept),
     )
     return context.write(draft.operations)

@@ -105,11 +105,8 @@ async function readBooks(context: Context): Promise<BooksReport> {
   const total = parties.reduce((sum, { key }) => sum + accounts.balanceOf(key)!, 0n)
   const openOrders = { count: open.length, amount: open.reduce((sum, { amount }) => sum + amount, 0n) }
   const outstanding = publications.reduce((sum, of) => sum + of.value * BigInt(of.outstanding), 0n)
-  const unsettled = await unsettledAmount(context)
-  if (outstanding + openOrders.amount + unsettled !== own.tokens)
-    faults.push(
-      `the books owe ${own.tokens} for tokens, and ${outstanding + openOrders.amount + unsettled} are outstanding`,
-    )
+  if (outstanding + openOrders.amount !== own.tokens)
+    faults.push(`the books owe ${own.tokens} for tokens, and ${outstanding + openOrders.amount} are outstanding`)
   for (const [account, amount] of await tokens.debts())
     faults.push(
       amount > 0n
@@ -177,17 +174,6 @@ async function transferRows({ accounts }: Context): Promise<TransferRow[]> {
     const { payload, payee, amount } = signed.statement
     return { entry, time: accounts.entry(entry)!.time, auditor, payload, payee: toHex(payee), amount }
   })
-}
-
-/** Returns the amount of a lost store's orders that were paid, but whose tokens may or may not have been issued. */
-async function unsettledAmount({ accounts, tokens }: Context): Promise<bigint> {
-  let amount = 0n
-  for await (const { kind, scope, reference } of accounts.journal()) {
-    if (kind !== 'issue') continue
-    const order = tokens.order(scope, reference)
-    if (order?.refusal === 'store_behind') amount += order.amount
-  }
-  return amount
 }
 
 /** Recomputes every balance from the first entry of the journal. `ordered` are the entries for which there is a signed transfer. */

@@ -209,6 +209,24 @@ export class BankStore {
     return put(actorKey(actorPrefixes.unclaimed, publication))
   }
 
+  /** Returns the number of the newest publication that only a lost store had; 0 if there is none. */
+  lastLost(): number {
+    return numberAt(this.#database, actorKey(actorPrefixes.lastLost)) ?? 0
+  }
+
+  putLastLost(publication: number): WriteOp {
+    return putNumber(actorKey(actorPrefixes.lastLost), publication)
+  }
+
+  /** Returns up to which lost publication every token was tried for a holder. */
+  searched(holder: AccountId): number {
+    return numberAt(this.#database, actorKey(actorPrefixes.searched, holder)) ?? 0
+  }
+
+  putSearched(holder: AccountId, publication: number): WriteOp {
+    return putNumber(actorKey(actorPrefixes.searched, holder), publication)
+  }
+
   dropUnclaimed(publication: number): WriteOp {
     return drop(actorKey(actorPrefixes.unclaimed, publication))
   }
