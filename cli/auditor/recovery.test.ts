@@ -116,6 +116,22 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   await vi.waitFor(() => expect(earned()).toBe(5n), { timeout: 15_000, interval: 100 })
 })
 
+it('a vendor keeps what it had earned under a key whose account only the lost bank had', async () => {
+  const auditor = await world.auditor(20)
+  const kiosk = await world.till('kiosk')
+  const wallet = await world.wallet('alice')
+  await openAccounts()
+  await wallet.withdraw(10)
+  await buy(wallet, 10n)
+  await auditor.outbox.settled()
+  const { certificate, key } = (await world.withNewKey(kiosk)).till.home
+  await world.restartBank(wipe, true)
+  await openAccount(world.bank, world.net, 'auditor', 'auditor', 10_000, keyOf('auditor'))
+  await world.bank.openAccount(certificate)
+  await auditor.flush()
+  expect(world.bank.account(toHex(key.publicKey)).balance).toBe(8n)
+})
+
 it('a recovered auditor repeats the transfers of its lost store if the bank loses them, too', async () => {
   let auditor = await world.auditor(20)
   const kiosk = await world.till('kiosk')

@@ -161,6 +161,22 @@ export class AccountStore implements BooksView {
     return role === 'auditor' ? (this.accountNamed(role, name) ?? key) : key
   }
 
+  /** Returns the newest account of whoever had this key; the key itself if none has replaced it. */
+  heirOf(key: AccountId): AccountId {
+    const row = this.#database.get(actorKey(actorPrefixes.heir, key))
+    const heir = row && this.account(toHex(row))
+    return heir ? this.accountNamed(heir.role, heir.name)! : key
+  }
+
+  putHeir(key: AccountId, heir: AccountId): WriteOp {
+    return put(actorKey(actorPrefixes.heir, key), bytesOfHex(heir))
+  }
+
+  /** Returns where money for a key goes: a replaced key whose account only a lost store had cannot open it again. */
+  payeeOf(key: AccountId): AccountId {
+    return this.account(key) ? key : this.heirOf(key)
+  }
+
   /** Returns all accounts, by key. */
   accounts(): Promise<Account[]> {
     const range = actorRange(actorPrefixes.account)

@@ -33,7 +33,7 @@ import { noAccountError } from './errors.ts'
 import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
 import { Issuing, tokensOf } from './issuing.ts'
-import { chargeLostTokens, claimLostTokens, collectDebts } from './lost-tokens.ts'
+import { chargeLostTokens, claimLostTokens } from './lost-tokens.ts'
 import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
@@ -181,7 +181,6 @@ export class Bank {
       bank.#records.submitOpen('return')
       await bank.#issuing.resume()
       await bank.#channels.resume(recover)
-      await context.books.run(() => collectDebts(context))
       if (recover) await context.write([context.tokens.putRecovering(false)])
       await bank.expireDue(Date.now())
       await bank.#expiry.arm()
@@ -214,9 +213,8 @@ export class Bank {
     await this.#context.books.run(async () => {
       await work()
       // do this in the same turn, before the money can be spent on anything else
-      await collectDebts(this.#context)
+      await this.#channels.settleLost()
     })
-    await this.#channels.backLost()
     return this.account(key)
   }
 

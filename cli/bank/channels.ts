@@ -4,14 +4,7 @@ import type { LedgerClient } from '../../node/client/types.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
-import {
-  type ChannelTerms,
-  channelDigest,
-  channelEscrow,
-  encodeTerms,
-  signChannel,
-  verifyChannel,
-} from '../../proto/channel/terms.ts'
+import { channelDigest, channelEscrow, encodeTerms, signChannel, verifyChannel } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { createAmount, zeroAmount } from '../../proto/money.ts'
@@ -32,11 +25,12 @@ import {
   signedFile,
 } from '../channel/escrow/rules.ts'
 import { timerMsUntil } from '../shared/timers.ts'
-import { escrowEvent, type Posted, settleEvent } from './accounts.ts'
+import { type AccountId, escrowEvent, type Posted, settleEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { fundsError, noAccountError } from './errors.ts'
+import { collectDebts } from './lost-tokens.ts'
 import { isFormerKey } from './reputation.ts'
 import { checkReputation } from './reputation-store.ts'
 
@@ -67,7 +61,7 @@ export class Channels implements ChannelOwner {
     if (recover) await this.#context.write([channels.putRecovered()])
     this.#isRecovered = channels.isRecovered()
     await this.book.resume(await this.#client.height())
-    await this.backLost()
+    await this.#context.books.run(() => this.settleLost())
     for await (const { channel } of channels.due()) if (!channels.file(channel)!.status) void this.#ask(channel)
     await this.#arm()
   }
@@ -114,7 +108,7 @@ export class Channels implements ChannelOwner {
     const file = signedFile(channel, terms, signatures, terms.openBy)
     const draft = this.#context.draft()
     const escrow = channelEscrow(terms)
-    const posted = postEscrow(draft, channel, terms, escrow)
+    const posted = postEscrow(draft, channel, toHex(terms.client), escrow)
     if (!('entry' in posted)) throw fundsError(posted.balance, escrow)
     draft.add(...channels.putFile(file, undefined))
     // BE1: the signature is in the file, and nobody sees it before this is on disk
@@ -193,6 +187,8 @@ export class Channels implements ChannelOwner {
       if (file.status?.contestedAt !== undefined) this.#contested(draft, file)
     }
     await this.#context.write(draft.operations)
+    // what has come back may be owed
+    if (this.#isRecovered && changes.some(({ payout }) => payout)) await this.settleLost()
     if (changes.length > 0) await this.#arm()
   }
 
@@ -212,28 +208,32 @@ export class Channels implements ChannelOwner {
     const { channel, terms } = file
     const [payout, amount] = [payoutOf(file), neededFor(file)]
     if (amount > 0n) {
-      if (!this.#context.accounts.account(toHex(terms.vendor))) return false
-      if (!('entry' in postEscrow(draft, channel, terms, amount))) return false
+      const { accounts } = this.#context
+      if (!accounts.account(accounts.payeeOf(toHex(terms.vendor)))) return false
+      // the client's money has moved if it has a new key
+      if (!('entry' in postEscrow(draft, channel, accounts.heirOf(toHex(terms.client)), amount))) return false
       if (payout) this.#pay(draft, file, { ...payout, returned: zeroAmount })
     }
     draft.add(this.#context.channels.dropUnbacked(channel))
     return true
   }
 
-  /** Takes the escrow of a lost store's channels, as far as the books now have the money, and pays out what is due. */
-  async backLost(): Promise<void> {
+  /**
+   * Takes what a lost store's channels and tokens wait for, as far as the books now have the money, and pays out what is
+   * due. Call it only in a turn of `books`.
+   */
+  async settleLost(): Promise<void> {
     const { channels } = this.#context
-    const lost = await channels.unbacked()
-    if (lost.length === 0) return
-    await this.#context.books.run(async () => {
-      const draft = this.#context.draft()
-      for (const channel of lost) if (channels.isUnbacked(channel)) this.#back(draft, channels.file(channel)!)
-      await this.#context.write(draft.operations)
-    })
+    await collectDebts(this.#context)
+    const draft = this.#context.draft()
+    for (const channel of await channels.unbacked()) this.#back(draft, channels.file(channel)!)
+    await this.#context.write(draft.operations)
   }
 
   #pay(draft: BooksDraft, { channel, status }: ChannelFile, payout: Payout): void {
-    draft.mustPost(settleEvent({ reference: channel, time: Date.now() }, payout))
+    const { accounts } = this.#context
+    const parties = { client: accounts.payeeOf(payout.client), vendor: accounts.payeeOf(payout.vendor) }
+    draft.mustPost(settleEvent({ reference: channel, time: Date.now() }, { ...payout, ...parties }))
     const { paid, returned } = payout
     this.#context.log({ kind: 'channel_paid_out', channel, by: status?.by ?? 'refusal', paid, returned })
   }
@@ -297,7 +297,7 @@ export class Channels implements ChannelOwner {
 }
 
 /** Moves a client's money into escrow for a channel. Happens once, because the reference is the channel. */
-function postEscrow(draft: BooksDraft, channel: Digest, terms: ChannelTerms, amount: bigint): Posted {
+function postEscrow(draft: BooksDraft, channel: Digest, client: AccountId, amount: bigint): Posted {
   const occasion = { reference: channel, time: Date.now(), amount: createAmount(amount) }
-  return draft.post(escrowEvent(occasion, toHex(terms.client)))
+  return draft.post(escrowEvent(occasion, client))
 }

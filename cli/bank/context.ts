@@ -75,14 +75,15 @@ export class Context {
   }
 
   /**
-   * Throws `insufficient_funds` if paying this much would take money that a client's channels of a lost store still
-   * wait for. Call it only in a turn of `books`.
+   * Throws `insufficient_funds` if paying this much would take money that a client's channels or tokens of a lost
+   * store still wait for. Call it only in a turn of `books`.
    */
   async checkUnpledged(account: AccountId, amount: bigint): Promise<void> {
     const { accounts, channels } = this
     if (!channels.isRecovered()) return
     const lost = (await channels.unbacked()).map(channel => channels.file(channel)!)
-    const pledged = lost.reduce((sum, file) => (toHex(file.terms.client) === account ? sum + neededFor(file) : sum), 0n)
+    const own = lost.filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === accounts.heirOf(account))
+    const pledged = own.reduce((sum, file) => sum + neededFor(file), (await this.tokens.debts()).get(account) ?? 0n)
     const balance = accounts.balanceOf(account) ?? 0n
     if (pledged > 0n && balance < pledged + amount) throw fundsError(balance, pledged + amount)
   }

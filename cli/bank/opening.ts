@@ -54,7 +54,7 @@ async function moveMoney(context: Context, earlier: readonly AccountId[], to: Ac
     if (balance > 0n)
       draft.mustPost(moveEvent({ reference, time: Date.now(), amount: createAmount(balance) }, from, to))
     debt += debts.get(from) ?? 0n
-    draft.add(tokens.putDebt(from, 0n))
+    draft.add(tokens.putDebt(from, 0n), accounts.putHeir(from, to))
   }
   draft.add(tokens.putDebt(to, debt))
   await context.write(draft.operations)

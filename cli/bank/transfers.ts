@@ -74,7 +74,7 @@ function pay(
   isAuditors: boolean,
 ): Transferred {
   const { payload, payee, amount } = signed.statement
-  const account = toHex(payee)
+  const account = accounts.payeeOf(toHex(payee))
   if (auditor === undefined || accounts.account(account)?.role !== 'vendor')
     return { payload, amount, state: 'no_account' }
   const occasion = { reference: payload, time: Date.now(), amount: createAmount(amount) }

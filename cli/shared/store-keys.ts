@@ -34,6 +34,7 @@ export const actorPrefixes = {
   debt: 0x38, // public key (32) → what an account owes for tokens that a lost store had issued to it
   lastLost: 0x3a, // nothing → number of the newest publication that only a lost store had
   searched: 0x3b, // public key (32) → up to which lost publication every token was tried for this holder
+  heir: 0x90, // public key (32) → the key of the account that has replaced it
   misconduct: 0x3c, // public key (32), kind (8), channel digest (32) → when the bank learnt about a client's misconduct
   bankStarted: 0x39, // time (8) at which the bank was started → time of the last entry in its books then
   channelNews: 0x3d, // public key (32), height (8), place in the block (8), channel digest (32) → the state that a party's channel reached there
