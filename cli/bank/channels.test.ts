@@ -234,6 +234,20 @@ describe('a channel', () => {
     expect(balances(party)).toEqual([97n, 3n])
   })
 
+  it('is closed for its vendor although its client has put the same claim behind many others (C14)', async () => {
+    const all: Party[] = []
+    while (all.length < 33) all.push(await agree())
+    await Promise.all(all.map(each => bank.openChannel(each)))
+    const last = all.at(-1)!
+    net.ledger.isHolding = true
+    const submitted = vi.spyOn(bank.client, 'submit')
+    const closes = all.map(each => bank.channels.close(each.channel, each.joint(1), 'client').catch(() => {}))
+    const vendors = bank.channels.close(last.channel, last.joint(1), 'vendor')
+    await vi.waitFor(() => expect(submitted).toHaveBeenCalledTimes(33)).finally(() => submitted.mockRestore())
+    net.ledger.release()
+    await Promise.all([...closes, vendors])
+  })
+
   it('is closed as soon as if nothing else had been refused (C14)', async () => {
     const [refused, honest] = [await agree(), await agree()]
     await bank.openChannel(refused)

@@ -57,6 +57,11 @@ export class ChannelRelay {
    * has used up a fair share of the ledger, and `stopped`. Without a caller, the owner asks.
    */
   submit(request: ChannelRequest, caller: string): Promise<VerifiedAnswer> {
+    // a request is in progress only from its turn on, or a caller could hold back somebody else's behind its own
+    return this.#turns.run(caller, () => this.#submit(request, caller))
+  }
+
+  async #submit(request: ChannelRequest, caller: string): Promise<VerifiedAnswer> {
     const { channel, content } = request
     const isClaim = 'form' in content
     const name = `${channel}/${isClaim ? content.form : 'open'}`
@@ -64,14 +69,12 @@ export class ChannelRelay {
     const known = this.#submitted.get(name)
     if (known?.content === encoded) return known.answered
     if (known)
-      return Promise.reject(
-        new MupibError('rate_limited', 'another claim on this channel is under way', { hint: 'wait for its answer' }),
-      )
-    const answered = this.#turns.run(caller, async () => {
-      const record = this.#sign(request)
-      if (caller !== '') this.#shares.take(caller, record.bytes.length)
-      return this.#client.submit(record)
-    })
+      throw new MupibError('rate_limited', 'another claim on this channel is under way', {
+        hint: 'wait for its answer',
+      })
+    const record = this.#sign(request)
+    if (caller !== '') this.#shares.take(caller, record.bytes.length)
+    const answered = this.#client.submit(record)
     this.#submitted.set(name, { content: encoded, answered })
     const forget = (): void => void this.#submitted.delete(name)
     answered.then(forget, forget)
