@@ -226,6 +226,20 @@ describe('a channel of a wallet', () => {
     expect(await pair.till.channels!.list()).toHaveLength(1)
   })
 
+  it('is not served by a vendor that has forgotten it, and has not heard of its end yet', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    await pair.till.stop()
+    const client = signClose(channel, 'client', 0, openWalletHome(pair.dir).key)
+    const { channels } = pair.world.bank
+    await channels.close(channel, { form: 'client', index: 0, client })
+    await expect.poll(() => channels.show(channel).status!.state, { timeout: 10_000 }).toBe('settled')
+    fs.rmSync(`${openVendorHome(pair.world.net.dir, 'kiosk').dir}/channels`, { recursive: true })
+    vi.spyOn(ChannelLedger.prototype, 'news').mockRejectedValue(new MupibError('timeout', 'later'))
+    await pair.restartTill()
+    await expect(openChannel(pair.whose, { channel })).rejects.toMatchObject({ code: 'already_settled' })
+  })
+
   it('stays in the wallet if the vendor refuses it after the bank has taken the money', async () => {
     const pair = await Pair.start()
     vi.spyOn(pair.till.channels!, 'show').mockRejectedValue(new MupibError('bad_input', 'no'))
