@@ -28,6 +28,8 @@ export const channelLimits = {
   turnLocks: { xor: 256, schnorr: 64, bls: 4 },
   /** Channels in one page of a relay's news, not counting the rest of the last block. */
   newsChannels: 256,
+  /** Proofs of a page that are checked without a pause. A flooded till may pause for long, so it must not do so after each. */
+  turnProofs: 32,
   /** How long before a channel's expiry both sides end it, so that their claims reach the ledger in time. */
   expiryMarginMs: 10_000,
   /** How long a wallet allows for the opening to be decided. */
@@ -38,6 +40,9 @@ export const channelLimits = {
    */
   windowUnaskedMs: 3_600_000,
 } as const
+
+/** What requests cost a service, in signature checks: reading a BLS key, checking a quorum, hashing from a claim to its anchor. */
+export const channelWork = { offer: 50, opening: 10, claim: 20 } as const
 
 interface Ending {
   readonly terms: { readonly expiry: number }

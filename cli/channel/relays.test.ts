@@ -6,6 +6,7 @@ import { createServer } from '../shared/server.ts'
 import { writeHome } from '../testing/homes.ts'
 import { PartyWorld, writePartyHome } from '../testing/party-world.ts'
 import { openVendorHome } from '../vendor/home.ts'
+import { channelLimits } from './limits.ts'
 import { ChannelLedger } from './relays.ts'
 import type { CertifiedStatus } from './store.ts'
 
@@ -27,7 +28,7 @@ it('lets no relay keep a vendor busy with news', async () => {
   })
 
   await expect(ledger.news({ name: 'auditor', role: 'auditor' }, 0)).rejects.toMatchObject({ code: 'too_large' })
-  count = 2
+  count = channelLimits.turnProofs + 1
   await ledger.news({ name: 'auditor', role: 'auditor' }, 0)
-  expect(work.slice(0, 3)).toEqual(['proof', 'other', 'proof'])
+  expect([work.indexOf('other'), work.lastIndexOf('proof')]).toEqual([count - 1, 2 * (count - 1)])
 })

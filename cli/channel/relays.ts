@@ -192,7 +192,8 @@ export class ChannelLedger {
     const statuses: CertifiedStatus[] = []
     for (const { answer } of reply.channels) {
       // a relay can repeat proofs without end, and the news of others must be heard meanwhile
-      if (statuses.length > 0) await new Promise(resolve => setImmediate(resolve))
+      if (statuses.length > 0 && statuses.length % channelLimits.turnProofs === 0)
+        await new Promise(resolve => setImmediate(resolve))
       statuses.push(this.read(answer))
     }
     return { height: Number(reply.height), statuses }

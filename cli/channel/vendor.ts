@@ -293,12 +293,12 @@ export class ChannelVendor {
       throw new MupibError('channel_terms', `${fault.field} does not do: ${fault.hint}`, { field: fault.field })
     if (!bytesEqual(terms.vendor, key.publicKey))
       throw new MupibError('channel_terms', 'these terms are for another vendor', { field: 'vendor' })
-    if (!lockSuite(terms.suite).verifier(terms.channelKey))
-      throw new MupibError('channel_terms', 'this channel key is none', { field: 'channelKey' })
     if (!verifyChannel(channel, 'client', terms.client, client))
       throw new MupibError('bad_signature', "the client's signature on the terms does not hold")
     const known = store.channel(channel)
     if (known) return known.own
+    if (!lockSuite(terms.suite).verifier(terms.channelKey))
+      throw new MupibError('channel_terms', 'this channel key is none', { field: 'channelKey' })
     const own = signChannel(channel, 'vendor', key)
     await store.create({ channel, terms, own })
     return own

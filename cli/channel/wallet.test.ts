@@ -7,6 +7,7 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { signClose } from '../../proto/channel/claims.ts'
 import { signPayment } from '../../proto/channel/payment.ts'
@@ -376,6 +377,28 @@ describe('a channel of a wallet', () => {
     await expect
       .poll(() => channels.show(channel).status, { timeout: 20_000 })
       .toMatchObject({ by: 'vendor', index: 8 })
+  })
+
+  it('is contested while the news of other channels, which came first, are still being stored', async () => {
+    const pair = await Pair.start({ channels: { ...channelTerms, windowMs: 60_000 } })
+    const channel = await pair.open()
+    await pair.pay(8)
+    const other = await pair.open(1)
+    await pair.till.stop()
+    const { channels } = pair.world.bank
+    const { key } = openWalletHome(pair.dir)
+    for (const each of [other, channel])
+      await channels.close(each, { form: 'client', index: 0, client: signClose(each, 'client', 0, key) })
+    const slow = withResolvers()
+    const { putCertified } = ChannelStore.prototype
+    vi.spyOn(ChannelStore.prototype, 'putCertified').mockImplementation(async function (this: ChannelStore, ...given) {
+      if (given[0] === other) await slow.promise
+      return putCertified.apply(this, given)
+    })
+    await pair.restartTill()
+    await vi
+      .waitFor(() => expect(channels.show(channel).status).toMatchObject({ by: 'vendor', index: 8 }), 10_000)
+      .finally(slow.resolve)
   })
 
   it('has its claim carried by an auditor if the bank takes it and is silent', async () => {

@@ -7,6 +7,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { Digest } from '../../../proto/hash.ts'
 import type { Access } from '../../shared/admission.ts'
 import { bodyLimits, callerOf } from '../../shared/server.ts'
+import { channelWork } from '../limits.ts'
 import type { ChannelBook } from './book.ts'
 import { channelToJson, closedToJson, newsToJson } from './json.ts'
 import { channelSchemas } from './schemas.ts'
@@ -47,7 +48,7 @@ export function addChannelBookRoutes(
   )
   server.post<{ Params: { channel: string }; Body: { claim: string } }>(
     '/channels/:channel/close',
-    { config: { access }, schema: close, bodyLimit: bodyLimits.payment },
+    { config: { access, work: () => channelWork.claim }, schema: close, bodyLimit: bodyLimits.payment },
     async request => {
       const { params, body } = request
       return closedToJson(

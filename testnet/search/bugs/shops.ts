@@ -106,8 +106,8 @@ export const shopBugs: readonly PlantedBug[] = [
     'the till does not look at what the ledger says of its channels',
     change(
       watch,
-      'for (const certified of told?.statuses ?? []) await learn(certified)',
-      'for (const certified of told?.statuses ?? []) if (!BUG) await learn(certified)',
+      '(told?.statuses ?? []).map(learn)',
+      '(told?.statuses ?? []).map(certified => BUG || learn(certified))',
     ),
   ),
   bug(
