@@ -135,6 +135,16 @@ it('does not wait for a bank that has ended', async () => {
   await isChecked()
 })
 
+it('denies no payment of its lost store if its bank has ended, and cannot tell', async () => {
+  const { payment } = await buy(3n)
+  await kiosk.stop()
+  await restartWithoutBank(restoreCopy)
+  endMember(world.net, 'bank')
+  await isChecked()
+  const { statement } = await later(() => auditor.intake.inquire(payment, wallet.home.certificate))
+  expect(statement).toMatchObject({ reason: 'store_lost' })
+})
+
 it('starts although a thief has had a payment paid that it had rejected', async () => {
   const { digest: payload } = await buy(3n)
   const { payments } = auditor.context.store

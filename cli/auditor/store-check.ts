@@ -71,11 +71,12 @@ export class StoreCheck {
     const since = store.uncheckedSince()
     // what was signed since then may hide the lost ones
     if (!(await this.#ask(home.own.bank, since === undefined ? [anyTime] : [since, anyTime]))) return false
+    // A new store may replace a lost one all the same, and a bank that has ended vouches for none. A bank that answers has
+    // about the same clock, so this refuses no payments for long.
+    const mayBeLost = !store.recovery() || home.members.hasEnded('bank', home.own.bank)
     const operations = [
       ...(since === undefined ? [] : [store.putUncheckedSince(undefined)]),
-      // A new store may replace a lost one all the same. A bank that answers has about the same clock, so this refuses no
-      // payments for long.
-      ...(store.recovery() ? [] : [store.putRecovery({ at: Date.now(), isComplete: true })]),
+      ...(mayBeLost ? [store.putRecovery({ at: Date.now(), isComplete: true })] : []),
     ]
     if (operations.length > 0) await context.write([{ operations }])
     context.uncheckedUpTo = 0
