@@ -132,6 +132,17 @@ it('a vendor keeps what it had earned under a key whose account only the lost ba
   expect(world.bank.account(toHex(key.publicKey)).balance).toBe(8n)
 })
 
+it('a user gets the tokens of an order that somebody sent again after the bank had forgotten it', async () => {
+  await world.auditor(20)
+  const wallet = await world.wallet('alice', 20)
+  await world.restartBank(keepCopy)
+  const { order } = await wallet.withdraw(10)
+  await world.restartBank(restoreCopy, true)
+  await world.bank.issueFinal({ holder: wallet.home.key.publicKey, count: 10, order })
+  for (let time = 0; time < 2; time++) await wallet.recover(true)
+  expect(wallet.balance()).toMatchObject({ tokens: 20, unchecked: 0, open: 0 })
+})
+
 it('a recovered auditor repeats the transfers of its lost store if the bank loses them, too', async () => {
   let auditor = await world.auditor(20)
   const kiosk = await world.till('kiosk')

@@ -114,18 +114,20 @@ export class Orders {
     const book = this.#book
     const { members, own, seed } = this.#home
     const orders = readOrders(await this.#parties.bank(bank, 'GET', '/withdrawals'))
-    const known = new Set<string>()
+    const known = new Map<string, (number | undefined)[]>()
     for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
-      if (entry.kind === 'withdrawal') known.add(entry.order)
+      if (entry.kind === 'withdrawal') known.set(entry.order, [...(known.get(entry.order) ?? []), entry.publication])
     const { certificates } = members.named('bank', bank)
     const listed = new Set(orders.map(({ order }) => order))
     for (const { order, count, publication, isRecovered } of orders) {
       // a backup has tokens without the orders that brought them
       const hasTokens = certificates.some(({ fingerprint }) => book.store.group(fingerprint, publication))
-      if (known.has(order) || hasTokens) continue
+      const filled = known.get(order)
+      if (hasTokens || filled?.some(by => by === undefined || by === publication || publication === 0)) continue
       const namedAt = orderedAt(order, seed) ?? 0
-      // whoever saw an order that the bank refused can send it again, so that one says nothing about the store
-      const wasRefused = namedAt > 0 && book.store.wasRefused(order)
+      // whoever saw an order that the bank has refused or forgotten can send it again, so that one says nothing about the store
+      const isReplayed = namedAt > 0 && (filled !== undefined || book.store.wasRefused(order))
+      if (filled && !isReplayed) continue
       const isForgotten = (entry: Entry): entry is Withdrawal =>
         entry.kind === 'withdrawal' && book.bankOf(entry) === bank && entry.count === count && !listed.has(entry.order)
       const forgotten = isRecovered ? book.openEntries.find(isForgotten) : undefined
@@ -133,8 +135,8 @@ export class Orders {
       if (bank !== own.bank && !forgotten) continue
       // the name of a recovered order no longer tells when it was made
       const isNewer = isRecovered ? !forgotten : namedAt > (book.store.restoration()?.restoredAt ?? 0)
-      if (isNewer && !wasRefused) await doubtTokens(book)
-      const time = wasRefused ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
+      if (isNewer && !isReplayed) await doubtTokens(book)
+      const time = isReplayed ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
       if (time === undefined) continue
       const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank } as const
       const found = { ...heading, order, count, publication: undefined }
