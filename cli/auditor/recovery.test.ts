@@ -143,6 +143,31 @@ it('a user gets the tokens of an order that somebody sent again after the bank h
   expect(wallet.balance()).toMatchObject({ tokens: 20, unchecked: 0, open: 0 })
 })
 
+it('a till brings old transfers again if the bank goes back to a copy from just after its last loss', async () => {
+  const auditor = await world.auditor(20)
+  let kiosk = await world.till('kiosk')
+  const earned = (): bigint => world.bank.account(toHex(kiosk.till.home.key.publicKey)).balance
+  const wallet = await world.wallet('alice')
+  await openAccounts()
+  await wallet.withdraw(10)
+  await world.restartBank(keepCopy)
+  await buy(wallet, 10n)
+  await auditor.outbox.settled()
+  await Promise.all([auditor.outbox.close(), kiosk.stop()])
+  const now = Date.now.bind(Date)
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * 3_600_000)
+  onTestFinished(() => clock.mockRestore())
+  await world.restartBank(restoreCopy)
+  await openAccount(world.bank, world.net, 'user', 'somebody', 1)
+  await world.restartBank(keepCopy)
+  kiosk = await world.till('kiosk')
+  const brought = () => vi.waitUntil(() => kiosk.till.store.lossOf('bank') === world.bank.startedAt, 20_000)
+  await brought()
+  await world.restartBank(restoreCopy)
+  await brought()
+  expect(earned()).toBe(8n)
+})
+
 it('a recovered auditor repeats the transfers of its lost store if the bank loses them, too', async () => {
   let auditor = await world.auditor(20)
   const kiosk = await world.till('kiosk')
