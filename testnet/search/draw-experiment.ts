@@ -84,6 +84,7 @@ export function drawExperiment(seed: number): Manifest {
   if (seed % 10 === 8) faults.push(...drawPartings(new Random(seed).fork(81), { ...manifest, faults }))
   if (seed % 10 === 0) return withRestores(new Random(seed).fork(83), { ...manifest, load, faults })
   if (seed % 10 === 2) return withTwoBanks(new Random(seed).fork(84), { ...manifest, load, faults })
+  if (seed % 20 === 15) return withLosses(new Random(seed).fork(85), { ...manifest, load, faults })
   if (seed % 10 === 7) return withExpiry(new Random(seed).fork(82), { ...manifest, load, faults })
   if (seed % 10 !== 9) return { ...manifest, load, faults }
   const people = drawPeople(new Random(seed).fork(80), manifest)
@@ -121,6 +122,34 @@ function withRestores(random: Random, manifest: Manifest): Manifest {
     load: { ...load, deadline },
     phases: { ...phases, settle: deadline + 1_000 },
     faults: [...faults, { ...stretch, action }, ...losses],
+  }
+}
+
+/** Two parties lose their stores, at once or one after the other, or one loses it twice. */
+function withLosses(random: Random, manifest: Manifest): Manifest {
+  const { network, load, phases } = manifest
+  const others = manifest.faults.filter(({ action }) => action !== 'oldWallet' && action !== 'oldSnapshot')
+  if (others.some(({ action }) => ['revoke', 'join'].includes(action)) || load.deadline > 8_000) return manifest
+  const parties = ['bank', 'auditor', network.auditors > 1 ? 'auditor-2' : 'auditor', 'vendor-1']
+  const first = random.below(phases.faults)
+  const times = [first, random.pick([first, random.below(phases.faults)])]
+  const names = times.map(() => random.pick(parties))
+  // only a user would know of a sale that both auditor and till have lost
+  const isForgotten = names.includes('vendor-1') && names.some(name => name.startsWith('auditor'))
+  const losses = times.map((at, nth): Fault => {
+    const name = isForgotten && names[nth] === 'vendor-1' ? 'bank' : names[nth]!
+    // only its operator could tell an empty bank about deposits
+    const action = name !== 'bank' && random.chance(0.3) ? 'wipe' : 'oldSnapshot'
+    return { at, lasts: 800, every: undefined, action, nodes: [name], rejoin: true }
+  })
+  const deadline = Math.min(load.deadline, 3_000)
+  return {
+    ...manifest,
+    network: { ...network, paymentTime: 3 * pauses.capMs },
+    load: { ...load, deadline },
+    // copies are made halfway through the warm-up
+    phases: { ...phases, warmUp: random.pick([500, 2_000]), settle: deadline + 1_000 },
+    faults: [...others, ...losses],
   }
 }
 
