@@ -89,12 +89,13 @@ async function auditBlocks(auditor: Auditor): Promise<{ checks: Check[]; redempt
     sums.settled += books.paid + books.margin
     sums.accounted += books.received + books.covered
     if (books.paid + books.margin !== books.received + books.covered) unbalanced.push(label)
+    const due = open.filter(of => of.user === user && of.number === number)
+    // the bank may have lost what is being repeated
     for (const { bank, amount } of await money.redeemed(user, number))
-      redemptions.push({ record: books.record, bank, amount: amount.toString(), state: 'redeemed' })
-    for (const redemption of open.filter(of => of.user === user && of.number === number)) {
-      const { bank, amount } = redemption
+      if (!due.some(of => of.bank === bank))
+        redemptions.push({ record: books.record, bank, amount: amount.toString(), state: 'redeemed' })
+    for (const { bank, amount } of due)
       redemptions.push({ record: books.record, bank, amount: amount.toString(), state: 'open' })
-    }
   }
   const owed = redemptions.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
   return {

@@ -319,6 +319,19 @@ describe('money', () => {
     await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(1n), { timeout: 5_000 })
   })
 
+  it('is counted once while it is redeemed again', async () => {
+    await started()
+    const auditor = await open({ withholding: 0 })
+    const user = await world.user(2)
+    await world.buy(auditor, user, user.tokens)
+    await auditor.flush()
+    await world.restartBank(() => {})
+    vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('rate_limited', 'later'))
+    await auditor.flush()
+    const { checks, redemptions } = await auditBooks(auditor)
+    expect([checks.filter(({ holds }) => !holds), redemptions]).toMatchObject([[], [{ state: 'open' }]])
+  })
+
   it('is ordered again only once from a bank that claims a loss in every reply, and confirms nothing', async () => {
     await started()
     const auditor = await open({ trust: { w0: 2 }, withholding: 0 })
