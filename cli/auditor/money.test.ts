@@ -306,7 +306,7 @@ describe('money', () => {
     expect(balance(world.vendor.key.publicKey)).toBe(300n)
   })
 
-  it('is ordered again when the auditor starts', async () => {
+  it('is ordered again when the auditor starts, also if the bank is away then', async () => {
     await started()
     const auditor = await open({ withholding: 0 })
     const user = await world.user(1)
@@ -315,6 +315,7 @@ describe('money', () => {
     await auditor.outbox.settled()
     await auditor.close()
     await world.restartBank(restoreCopy)
+    vi.spyOn(world.bank, 'transfer').mockRejectedValueOnce(new MupibError('stopped', 'away'))
     opened.push(await world.auditorAt(auditor.home))
     await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(1n), { timeout: 5_000 })
   })

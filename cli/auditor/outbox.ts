@@ -4,6 +4,7 @@
 // A bank restored from a copy of its store lacks what it confirmed since. So after each of its starts, orders that it
 // confirmed later than its books end are sent again. Repeating an order changes nothing.
 import { setTimeout as pause } from 'node:timers/promises'
+import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -22,7 +23,7 @@ import type { Context } from './context.ts'
 import type { BankExposure } from './exposure.ts'
 import type { OpenRedemption, Settlement } from './money-store.ts'
 import type { Sender } from './settling.ts'
-import { type Done, Workers } from './worker.ts'
+import { type Done, retry, Workers } from './worker.ts'
 
 /** Transfers in one request. */
 const transfersMax = 256
@@ -53,7 +54,7 @@ export class Outbox implements Sender {
   readonly #transfers: Workers<Settlement>
   readonly #redemptions: Workers<OpenRedemption>
   readonly #replies = new TurnOfEach<string>()
-  #asking: Promise<void> | undefined
+  #asking: Promise<unknown> | undefined
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
   /** The last numbers given out. */
@@ -107,7 +108,11 @@ export class Outbox implements Sender {
   start(): void {
     this.#redemptions.start()
     this.#transfers.start()
-    this.#asking = this.askBanks().catch(error => this.#context.stopOn(error))
+    const untilAnswered = async (bank: string): Promise<void> => {
+      const backoff = createBackoff({ ...retry, random: systemRandom })
+      while (!(await this.#askBank(bank))) await pause(backoff.next(), undefined, { signal: this.#closing.signal })
+    }
+    this.#asking = Promise.all(this.#knownBanks().map(untilAnswered)).catch(error => this.#context.stopOn(error))
   }
 
   addTransfer(number: number, settlement: Settlement): void {
@@ -135,17 +140,26 @@ export class Outbox implements Sender {
    * lacks even if nobody pays now.
    */
   async askBanks(): Promise<void> {
-    const { home, money } = this.#context
-    const mayLack = (name: string): boolean => name === home.own.bank || money.bankStart(name) !== undefined
-    await Promise.all(home.members.all('bank').flatMap(({ name }) => (mayLack(name) ? this.#askBank(name) : [])))
+    await Promise.all(this.#knownBanks().map(name => this.#askBank(name)))
   }
 
-  async #askBank(name: string): Promise<void> {
+  #knownBanks(): string[] {
+    const { home, money } = this.#context
+    const names = home.members.all('bank').map(({ name }) => name)
+    return names.filter(name => name === home.own.bank || money.bankStart(name) !== undefined)
+  }
+
+  /** Returns whether the bank has answered, or never will. */
+  async #askBank(name: string): Promise<boolean> {
+    const { members, servicesFile } = this.#context.home
+    if (members.hasEnded('bank', name)) return true
     try {
-      const peer = serviceNamed(this.#context.home.servicesFile, name, 'bank')
+      const peer = serviceNamed(servicesFile, name, 'bank')
       await this.#heard(peer, await this.#transfer(peer, []), [])
+      return true
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
+      return false
     }
   }
 

@@ -6,7 +6,7 @@ import type { MupibError } from '../../proto/errors.ts'
 import { toMupibError } from '../shared/errors.ts'
 
 /** Pauses between attempts, in milliseconds. */
-const retry = { firstMs: 200, capMs: 30_000 } as const
+export const retry = { firstMs: 200, capMs: 30_000 } as const
 /** Time from one attempt to the next in milliseconds, so that items that arrive one by one are sent together. */
 const gatherMs = 200
 
