@@ -202,7 +202,12 @@ export class Bank {
     const key = this.accountOf(certificate)
     // first, so that the account has no money to spend before it is known what it owes
     await claimLostTokens(this.#context, [key, ...certificate.replacedKeys])
-    return this.#bringIn(key, () => openAccount(this.#context, certificate))
+    return this.#bringIn(key, async () => {
+      await openAccount(this.#context, certificate)
+      const { tokens } = this.#context
+      if (tokens.searched(key) < tokens.lastLost())
+        await this.#context.write([tokens.putSearched(key, tokens.lastLost())])
+    })
   }
 
   /**
