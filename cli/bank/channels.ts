@@ -232,7 +232,8 @@ export class Channels implements ChannelOwner {
 
   #pay(draft: BooksDraft, { channel, status }: ChannelFile, payout: Payout): void {
     const { accounts } = this.#context
-    const parties = { client: accounts.payeeOf(payout.client), vendor: accounts.payeeOf(payout.vendor) }
+    // a client's debts have moved to its newest key
+    const parties = { client: accounts.heirOf(payout.client), vendor: accounts.payeeOf(payout.vendor) }
     draft.mustPost(settleEvent({ reference: channel, time: Date.now() }, { ...payout, ...parties }))
     const { paid, returned } = payout
     this.#context.log({ kind: 'channel_paid_out', channel, by: status?.by ?? 'refusal', paid, returned })

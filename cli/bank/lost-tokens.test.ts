@@ -225,6 +225,7 @@ it('also for a channel, if both of its parties have other keys by then', async (
   const client = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
   const vendor = await identify(net, 'vendor', 'shop', userKey('next shop'), [toHex(shop.publicKey)])
   await bank.openAccount(client.certificate)
+  expect(await faults()).toEqual([expect.stringContaining(toHex(client.key.publicKey))])
   await bank.deposit(toHex(client.key.publicKey), createAmount(30n), 'again')
   await expect(buy(client.key, 25)).rejects.toMatchObject({ code: 'insufficient_funds' })
   await bank.openAccount(vendor.certificate)
@@ -246,4 +247,20 @@ it('also from escrow that comes back only after the recovery', async () => {
   await expect.poll(async () => (await bank.books()).own.escrow, { timeout: 5_000 }).toBe(0n)
   await expect.poll(faults).toEqual([])
   expect(balance(alice)).toBe(0n)
+})
+
+it('also from escrow that comes back to a replaced key', async () => {
+  await open('alice', 30)
+  await openAccount(bank, net, 'vendor', 'shop')
+  const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
+  const channel = createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms)
+  await bank.openChannel(channel)
+  const { certificate, key } = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
+  await bank.openAccount(certificate)
+  const copy = store.snapshot()
+  await bank.channels.close(channel.channel, channel.byVendor(2))
+  await bank.openAccount(certificate)
+  await buy(key, 24)
+  await restart(copy)
+  expect([balance(alice), balance(key), await faults()]).toEqual([0n, 0n, []])
 })

@@ -134,7 +134,7 @@ async function readBooks(context: Context): Promise<BooksReport> {
 
 /** Compares every channel with its escrow account, and adds any fault to `faults`. */
 async function checkEscrow(
-  { channels }: Context,
+  { accounts, channels }: Context,
   balances: ReadonlyMap<AccountId, bigint>,
   faults: string[],
 ): Promise<BooksReport['openChannels']> {
@@ -146,7 +146,7 @@ async function checkEscrow(
     const isUnbacked = channels.isUnbacked(file.channel)
     if (isUnbacked)
       faults.push(
-        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${toHex(file.terms.client)} are not in the books: deposit what is missing`,
+        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${accounts.heirOf(toHex(file.terms.client))} are not in the books: deposit what is missing`,
       )
     const due = isUnbacked || isPaidOut(file) ? 0n : channelEscrow(file.terms)
     named.add(account)
