@@ -56,9 +56,11 @@ test('the window of a close is neither longer nor shorter than agreed', () => {
 
 test('the bank keeps nothing before auditors have had their time', () => {
   const kept = (time: number): string[] =>
-    broken(record('publication', 1, { signer: 'bank', role: 'bank', expiry: 5_000 }), {
-      ...{ type: 'kept', bank: 'bank', publication: 1, time, redemptionMs: 1_000 },
-    })
+    broken(
+      record('publication', 1, { signer: 'bank', role: 'bank', expiry: 5_000 }),
+      record('publication', 2, { signer: 'bank', role: 'bank', number: 1, expiry: 9_000, refusal: 'too_late' }),
+      { type: 'kept', bank: 'bank', publication: 1, time, redemptionMs: 1_000 },
+    )
   expect([kept(6_000), kept(5_999)].map(({ length }) => length)).toEqual([0, 1])
 })
 

@@ -190,8 +190,8 @@ const nothingDropped: Checker = run => {
 const keptInTime: Checker = run => {
   const inquiry = new Inquiry('I6', 'the bank keeps the money of unspent tokens when auditors have had their time')
   const expiries = new Map<string, number>()
-  for (const { kind, signer, number, expiry } of eventsOf(run, 'record'))
-    if (kind === 'publication' && expiry !== undefined) expiries.set(`${signer}-${number}`, expiry)
+  for (const { refusal, signer, number, expiry } of eventsOf(run, 'record'))
+    if (refusal === undefined && expiry !== undefined) expiries.set(`${signer}-${number}`, expiry)
   for (const { bank, publication, time, redemptionMs } of eventsOf(run, 'kept')) {
     inquiry.checked += 1
     const earlyMs = (expiries.get(`${bank}-${publication}`) ?? 0) + redemptionMs - time
