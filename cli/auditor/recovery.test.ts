@@ -13,7 +13,7 @@ import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { endMember, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, restoreCopy, userKey } from '../testing/homes.ts'
-import { PartyWorld } from '../testing/party-world.ts'
+import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
 import { Till } from '../vendor/till.ts'
 import type { Wallet } from '../wallet/wallet.ts'
@@ -55,6 +55,19 @@ async function openAccounts(): Promise<void> {
 const buy = async (wallet: Wallet, ...prices: bigint[]): Promise<void> => {
   for (const price of prices)
     expect((await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price })).entry.state).toBe('delivered')
+}
+
+/** Makes a copy of the bank's store, and then has the kiosk paid 8 for 10 tokens. */
+async function paidAfterCopy(): Promise<{ auditor: Auditor; kiosk: ServedTill }> {
+  const auditor = await world.auditor(20)
+  const kiosk = await world.till('kiosk')
+  const wallet = await world.wallet('alice')
+  await openAccounts()
+  await wallet.withdraw(10)
+  await world.restartBank(keepCopy)
+  await buy(wallet, 10n)
+  await auditor.outbox.settled()
+  return { auditor, kiosk }
 }
 
 it('vendors keep their money though bank and auditor are both lost', async () => {
@@ -117,13 +130,7 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
 })
 
 it('a vendor keeps what it had earned under a key whose account only the lost bank had', async () => {
-  const auditor = await world.auditor(20)
-  const kiosk = await world.till('kiosk')
-  const wallet = await world.wallet('alice')
-  await openAccounts()
-  await wallet.withdraw(10)
-  await buy(wallet, 10n)
-  await auditor.outbox.settled()
+  const { auditor, kiosk } = await paidAfterCopy()
   const { certificate, key } = (await world.withNewKey(kiosk)).till.home
   await world.restartBank(wipe, true)
   await openAccount(world.bank, world.net, 'auditor', 'auditor', 10_000, keyOf('auditor'))
@@ -144,15 +151,8 @@ it('a user gets the tokens of an order that somebody sent again after the bank h
 })
 
 it('a till brings old transfers again if the bank goes back to a copy from just after its last loss', async () => {
-  const auditor = await world.auditor(20)
-  let kiosk = await world.till('kiosk')
+  let { auditor, kiosk } = await paidAfterCopy()
   const earned = (): bigint => world.bank.account(toHex(kiosk.till.home.key.publicKey)).balance
-  const wallet = await world.wallet('alice')
-  await openAccounts()
-  await wallet.withdraw(10)
-  await world.restartBank(keepCopy)
-  await buy(wallet, 10n)
-  await auditor.outbox.settled()
   await Promise.all([auditor.outbox.close(), kiosk.stop()])
   const now = Date.now.bind(Date)
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * 3_600_000)
@@ -169,16 +169,9 @@ it('a till brings old transfers again if the bank goes back to a copy from just 
 })
 
 it('a recovered auditor repeats the transfers of its lost store if the bank loses them, too', async () => {
-  let auditor = await world.auditor(20)
-  const kiosk = await world.till('kiosk')
-  const wallet = await world.wallet('alice')
-  await openAccounts()
-  await wallet.withdraw(10)
-  await world.restartBank(keepCopy)
-  await buy(wallet, 10n)
-  await auditor.outbox.settled()
+  const { kiosk } = await paidAfterCopy()
   await kiosk.stop()
-  auditor = await world.restartAuditor(wipe, true)
+  const auditor = await world.restartAuditor(wipe, true)
   await world.restartBank(restoreCopy)
   await auditor.flush()
   expect(world.bank.account(toHex(kiosk.till.home.key.publicKey)).balance).toBe(8n)
