@@ -33,7 +33,7 @@ import { noAccountError } from './errors.ts'
 import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
 import { Issuing, tokensOf } from './issuing.ts'
-import { chargeLostTokens, claimLostTokens } from './lost-tokens.ts'
+import { chargeLostTokens, claimLostTokens, noteSearched } from './lost-tokens.ts'
 import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
@@ -204,9 +204,7 @@ export class Bank {
     await claimLostTokens(this.#context, [key, ...certificate.replacedKeys])
     return this.#bringIn(key, async () => {
       await openAccount(this.#context, certificate)
-      const { tokens } = this.#context
-      if (tokens.searched(key) < tokens.lastLost())
-        await this.#context.write([tokens.putSearched(key, tokens.lastLost())])
+      await noteSearched(this.#context, key)
     })
   }
 

@@ -100,21 +100,27 @@ export function claimLostTokens(context: Context, opened?: readonly AccountId[],
   })
 }
 
+const isSearched = ({ tokens }: Context, holder: AccountId): boolean => tokens.searched(holder) >= tokens.lastLost()
+
+/** Stores that every lost token was tried for a holder, so that it is not done again before the next recovery. */
+export async function noteSearched(context: Context, holder: AccountId): Promise<void> {
+  const { tokens } = context
+  if (!isSearched(context, holder)) await context.write([tokens.putSearched(holder, tokens.lastLost())])
+}
+
 /**
  * Charges a holder for lost tokens that the search among all accounts has stepped over, once after each recovery. Call it
  * before the holder spends money or hears of its orders, and in no turn of `books`.
  */
 export async function chargeLostTokens(context: Context, holder: AccountId): Promise<void> {
-  const { tokens, accounts } = context
-  const upTo = tokens.lastLost()
-  const isDone = (): boolean => tokens.searched(holder) >= upTo || !accounts.account(holder)
+  const isDone = (): boolean => isSearched(context, holder) || !context.accounts.account(holder)
   if (isDone()) return
   await context.holders.run(holder, async () => {
     if (isDone()) return
     await claimLostTokens(context, [holder])
     await context.books.run(async () => {
       await collectDebts(context)
-      await context.write([tokens.putSearched(holder, upTo)])
+      await noteSearched(context, holder)
     })
   })
 }

@@ -44,7 +44,8 @@ export async function recoverIssued(context: Context, client: LedgerClient, retu
   for (const { signed, kept } of given) await returns.takeUp(signed, kept)
   await claimLostTokens(context)
   // whatever stays open is filled next, so it must be certain that the lost store has not done so
-  for (const { holder } of await context.tokens.openOrders()) await claimLostTokens(context, [toHex(holder)], true)
+  const holders = (await context.tokens.openOrders()).map(({ holder }) => toHex(holder))
+  for (const holder of new Set(holders)) await claimLostTokens(context, [holder], true)
   if (publications.length + given.length > 0)
     context.log({ kind: 'recovered', publications: publications.length, returns: given.length })
 }

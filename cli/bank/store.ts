@@ -209,6 +209,10 @@ export class BankStore {
     return put(actorKey(actorPrefixes.unclaimed, publication))
   }
 
+  dropUnclaimed(publication: number): WriteOp {
+    return drop(actorKey(actorPrefixes.unclaimed, publication))
+  }
+
   /** Returns the number of the newest publication that only a lost store had; 0 if there is none. */
   lastLost(): number {
     return numberAt(this.#database, actorKey(actorPrefixes.lastLost)) ?? 0
@@ -225,10 +229,6 @@ export class BankStore {
 
   putSearched(holder: AccountId, publication: number): WriteOp {
     return putNumber(actorKey(actorPrefixes.searched, holder), publication)
-  }
-
-  dropUnclaimed(publication: number): WriteOp {
-    return drop(actorKey(actorPrefixes.unclaimed, publication))
   }
 
   /**
