@@ -79,7 +79,7 @@ const bigintOf = (value: unknown): bigint => BigInt(String(value))
 const redeemedKey = ({ user, number, bank }: Omit<OpenRedemption, 'amount'>): Uint8Array =>
   actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank))
 
-/** A name as a part of a key that no longer name begins with. */
+/** Ends a name in a key with a zero byte, so that the range of `bank` leaves out `bank-2`. */
 const ended = (name: string): Uint8Array => Buffer.from(`${name}\0`)
 
 export class MoneyStore {
