@@ -135,7 +135,7 @@ export class Bank {
         if (kind === 'return')
           return this.#returns.refund(context.records.record('return', number)!.record, kept, operations)
         await context.write(operations)
-        await this.#expiry.arm()
+        await this.#expiry.alarm.set()
       },
       voided: (kind, numbers, refused, operations) => {
         if (kind === 'return') return this.#returns.forget(numbers, operations)
@@ -183,7 +183,7 @@ export class Bank {
       await bank.#channels.resume(recover)
       if (recover) await context.write([context.tokens.putRecovering(false)])
       await bank.expireDue(Date.now())
-      await bank.#expiry.arm()
+      await bank.#expiry.alarm.set()
       return bank
     } catch (error) {
       return abandon(error, ...(bank ? [bank] : [follower, client, context]))
@@ -456,7 +456,7 @@ export class Bank {
   }
 
   async close(): Promise<void> {
-    this.#expiry.stop()
+    this.#expiry.alarm.stop()
     await shutDown(
       () => Promise.all([this.#channels.stop(), this.#follower.close()]),
       () => this.book.close(),

@@ -24,7 +24,7 @@ import {
   type SignedOpening,
   signedFile,
 } from '../channel/escrow/rules.ts'
-import { timerMsUntil } from '../shared/timers.ts'
+import { Alarm } from '../shared/timers.ts'
 import { type AccountId, escrowEvent, type Posted, settleEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
@@ -42,9 +42,13 @@ export class Channels implements ChannelOwner {
   readonly #client: LedgerClient
   /** Channels about which the ledger is being asked. */
   readonly #asking = new Set<Digest>()
+  readonly #alarm = new Alarm({
+    next: () => this.#nextDue(),
+    ring: () => this.#askDue(),
+    onFailure: error => this.#context.log({ kind: 'channels_unasked', reason: String(error) }),
+  })
   #isRecovered = false
   #isStopped = false
-  #timer: NodeJS.Timeout | undefined
 
   constructor(context: Context, client: LedgerClient) {
     this.#context = context
@@ -63,7 +67,7 @@ export class Channels implements ChannelOwner {
     await this.book.resume(await this.#client.height())
     await this.#context.books.run(() => this.settleLost())
     for await (const { channel } of channels.due()) if (!channels.file(channel)!.status) void this.#ask(channel)
-    await this.#arm()
+    await this.#alarm.set()
   }
 
   /**
@@ -114,7 +118,7 @@ export class Channels implements ChannelOwner {
     // BE1: the signature is in the file, and nobody sees it before this is on disk
     await this.#context.write(draft.operations)
     this.#context.log({ kind: 'channel_signed', channel, escrow })
-    await this.#arm()
+    await this.#alarm.set()
     return file
   }
 
@@ -189,7 +193,7 @@ export class Channels implements ChannelOwner {
     await this.#context.write(draft.operations)
     // what has come back may be owed
     if (this.#isRecovered && changes.some(({ payout }) => payout)) await this.settleLost()
-    if (changes.length > 0) await this.#arm()
+    if (changes.length > 0) await this.#alarm.set()
   }
 
   /** Books a channel that a lost store had signed. */
@@ -246,31 +250,17 @@ export class Channels implements ChannelOwner {
     this.#context.log({ kind: 'misconduct', account: toHex(terms.client), what: finding.kind, channel })
   }
 
-  /** Waits for the next channel about which to ask the ledger. */
-  async #arm(): Promise<void> {
-    let next: number | undefined
-    for await (const { due, channel } of this.#context.channels.due()) {
-      if (this.#asking.has(channel)) continue
-      next = due
-      break
-    }
-    clearTimeout(this.#timer)
-    if (next === undefined || this.#isStopped) return
-    this.#timer = setTimeout(() => void this.#askDue(), timerMsUntil(next + 1))
-    this.#timer.unref()
+  /** Returns when to ask the ledger about the next channel. */
+  async #nextDue(): Promise<number | undefined> {
+    for await (const { due, channel } of this.#context.channels.due()) if (!this.#asking.has(channel)) return due + 1
+    return undefined
   }
 
   async #askDue(): Promise<void> {
-    try {
-      const now = Date.now()
-      for await (const { due, channel } of this.#context.channels.due()) {
-        if (due >= now) break
-        if (!this.#asking.has(channel)) void this.#ask(channel)
-      }
-      await this.#arm()
-    } catch (error) {
-      // a failed write stops the bank by itself
-      if (!this.#isStopped) this.#context.log({ kind: 'channels_unasked', reason: String(error) })
+    const now = Date.now()
+    for await (const { due, channel } of this.#context.channels.due()) {
+      if (due >= now) break
+      if (!this.#asking.has(channel)) void this.#ask(channel)
     }
   }
 
@@ -285,14 +275,14 @@ export class Channels implements ChannelOwner {
       if (!this.#isStopped) this.#context.log({ kind: 'channel_unsettled', channel, code })
     } finally {
       this.#asking.delete(channel)
-      if (!this.#isStopped) await this.#arm().catch(() => {})
+      if (!this.#isStopped) await this.#alarm.set().catch(() => {})
     }
   }
 
   /** Stops following the ledger. Resolves once nothing is being written any more. */
   async stop(): Promise<void> {
     this.#isStopped = true
-    clearTimeout(this.#timer)
+    this.#alarm.stop()
     await this.book.stop()
   }
 }

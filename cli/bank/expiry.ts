@@ -1,12 +1,17 @@
 // Books unspent tokens as the bank's income after they expire, once auditors have had time to redeem those spent
 // last. A timer waits for the next publication that is due.
-import { timerMsUntil } from '../shared/timers.ts'
+import { Alarm } from '../shared/timers.ts'
 import type { Context } from './context.ts'
 
 export class Expiry {
+  /** Set it again after a publication became final. */
+  readonly alarm = new Alarm({
+    next: () => this.#nextDue(),
+    ring: () => this.expireDue(Date.now()),
+    // a failed write stops the bank by itself
+    onFailure: error => this.#context.log({ kind: 'expiry_failed', reason: String(error) }),
+  })
   readonly #context: Context
-  #timer: NodeJS.Timeout | undefined
-  #isStopped = false
 
   constructor(context: Context) {
     this.#context = context
@@ -36,34 +41,10 @@ export class Expiry {
     })
   }
 
-  /** Waits for the next publication that will be due. Call it again after a publication became final. */
-  async arm(): Promise<void> {
+  async #nextDue(): Promise<number | undefined> {
     const { tokens, records, home } = this.#context
-    let due: number | undefined
-    for await (const { expiry, publication } of tokens.expiring()) {
-      if (!records.answer('publication', publication)) continue
-      due = expiry + home.own.redemptionMs
-      break
-    }
-    clearTimeout(this.#timer)
-    if (due === undefined || this.#isStopped) return
-    this.#timer = setTimeout(() => void this.#expire(due), timerMsUntil(due))
-    this.#timer.unref()
-  }
-
-  /** Most timers only look at the clock, and need not take their turn at the books. */
-  async #expire(due: number): Promise<void> {
-    try {
-      if (Date.now() >= due) await this.expireDue(Date.now())
-      await this.arm()
-    } catch (error) {
-      // a failed write stops the bank by itself
-      if (!this.#isStopped) this.#context.log({ kind: 'expiry_failed', reason: String(error) })
-    }
-  }
-
-  stop(): void {
-    this.#isStopped = true
-    clearTimeout(this.#timer)
+    for await (const { expiry, publication } of tokens.expiring())
+      if (records.answer('publication', publication)) return expiry + home.own.redemptionMs
+    return undefined
   }
 }

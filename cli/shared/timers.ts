@@ -12,6 +12,55 @@ const timerMsMax = 2_000
  */
 export const timerMsUntil = (time: number): number => Math.min(timerMsMax, Math.max(0, time - Date.now()))
 
+export interface AlarmOptions {
+  /** Looks up when to ring next, in milliseconds since 1970; undefined if never. */
+  readonly next: () => Promise<number | undefined>
+  /** Does what is due. It must change what `next` returns. */
+  readonly ring: () => Promise<unknown>
+  readonly onFailure: (error: unknown) => void
+}
+
+/** Waits for a time that has to be looked up in a store. It keeps no process alive. */
+export class Alarm {
+  readonly #options: AlarmOptions
+  #timer: NodeJS.Timeout | undefined
+  /** Numbers of the newest look that has begun, and of the one that the timer follows. */
+  #begun = 0
+  #followed = 0
+  #isStopped = false
+
+  constructor(options: AlarmOptions) {
+    this.#options = options
+  }
+
+  /** Looks the time up again. Call it whenever that may have changed. Throws what `next` throws. */
+  async set(): Promise<void> {
+    const look = ++this.#begun
+    const time = await this.#options.next()
+    // reads may end in any order, and an earlier one lacks what was written since
+    if (look < this.#followed) return
+    this.#followed = look
+    clearTimeout(this.#timer)
+    if (time === undefined || this.#isStopped) return
+    this.#timer = setTimeout(() => void this.#wake(time), timerMsUntil(time))
+    this.#timer.unref()
+  }
+
+  async #wake(time: number): Promise<void> {
+    try {
+      if (Date.now() >= time) await this.#options.ring()
+      await this.set()
+    } catch (error) {
+      if (!this.#isStopped) this.#options.onFailure(error)
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    clearTimeout(this.#timer)
+  }
+}
+
 /**
  * Returns the promise's value, or undefined if it takes longer than this; the work continues then. Throws if the
  * promise rejects in time.
