@@ -2,6 +2,7 @@
 // and claims for the parties, so that no bank can suppress one.
 import type { LedgerClient } from '../../node/client/types.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
+import { Turn } from '../../node/turn.ts'
 import { channelDigest, verifyChannel } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -15,7 +16,6 @@ import {
 } from '../channel/escrow/book.ts'
 import { type ChannelFile, checkTerms, type SignedOpening, signedFile } from '../channel/escrow/rules.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
-import { Turn } from '../shared/turn.ts'
 import type { Context } from './context.ts'
 
 export class Channels implements ChannelOwner {

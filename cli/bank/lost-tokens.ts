@@ -3,11 +3,11 @@
 // old copy has in the account, and later from what is booked again. Otherwise the same money would buy tokens twice.
 import { randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
+import { stoppedError } from '../../node/turn.ts'
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type SigningKey, signatureBytes } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
 import { groupDigest, signToken, TokenHasher } from '../../proto/token.ts'
-import { stoppedError } from '../shared/turn.ts'
 import { type AccountId, lostPriceEvent, lostRefundEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { signedAtOnce } from './issuing.ts'

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { TurnOfEach } from '../../node/turn.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -11,7 +12,6 @@ import type { CertificateChecks, Identity } from './identity.ts'
 import { Refusals } from './refusals.ts'
 import { Budget, SharedClock, Shares } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
-import { TurnOfEach } from './turn.ts'
 
 /**
  * Who may call a route: parties with certain roles, the service's own operator (who has its key), or anybody, signed

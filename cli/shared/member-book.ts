@@ -2,6 +2,7 @@
 // passed on without trust, because each names the one before it (R1), and the ledger certified the last. Whoever
 // passes them on can withhold only the newest.
 import type { Database } from '../../node/storage/database.ts'
+import { Turn } from '../../node/turn.ts'
 import { Reader, Writer } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash, validatorKeys } from '../../proto/genesis.ts'
@@ -12,7 +13,6 @@ import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../..
 import type { Members } from './members.ts'
 import { numberAt, put, putNumber } from './rows.ts'
 import { actorKey, actorPrefixes, actorRange } from './store-keys.ts'
-import { Turn } from './turn.ts'
 
 /** Sequences of the authority. */
 export const authorityKinds = ['membership', 'revocation'] as const

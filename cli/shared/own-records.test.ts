@@ -4,6 +4,7 @@ import { connectLedger } from '../../node/client/client.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, seedOfName } from '../../node/testing/client.ts'
+import { Turn } from '../../node/turn.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { decodeRecord, signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
@@ -11,7 +12,6 @@ import { OwnRecordStore } from './own-record-store.ts'
 import { OwnRecords } from './own-records.ts'
 import { emptySequence } from './sequence.ts'
 import { actorKey, actorPrefixes } from './store-keys.ts'
-import { Turn } from './turn.ts'
 
 /** Opens a bank's publications on a network of scripted validators. */
 async function openRecords() {

@@ -3,6 +3,7 @@
 
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
+import type { Turn } from '../../node/turn.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { LedgerRecord, SignedRecord } from '../../proto/records.ts'
@@ -18,7 +19,6 @@ import {
   type OwnSequence,
   oldCopyHint,
 } from './sequence.ts'
-import type { Turn } from './turn.ts'
 
 /** Updates the books after a decision, in the same write as the given operations. */
 export interface DecisionBooks<K> {

@@ -1,10 +1,11 @@
 // A wallet's orders of tokens: stored before they are sent, and repeated until their bank has filled or refused them.
+
+import { Turn } from '../../node/turn.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { FieldReader } from '../shared/config.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { MemberNews } from '../shared/member-news.ts'
-import { Turn } from '../shared/turn.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { Entry, Withdrawal } from './entries.ts'

@@ -2,6 +2,7 @@
 // records have no number, so one that is refused or lost affects no other and can simply be submitted again.
 import { randomInt } from 'node:crypto'
 import type { LedgerClient, VerifiedAnswer } from '../../../node/client/types.ts'
+import { TurnOfEach } from '../../../node/turn.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { type ChannelClaim, encodeClaim } from '../../../proto/channel/claims.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -15,7 +16,6 @@ import {
 } from '../../../proto/records.ts'
 import type { ActorHome } from '../../shared/actor-home.ts'
 import type { LedgerShares } from '../../shared/ledger-shares.ts'
-import { TurnOfEach } from '../../shared/turn.ts'
 import type { SignedOpening } from './rules.ts'
 
 /** Records of one caller in progress at once; others wait. */

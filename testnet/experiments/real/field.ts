@@ -7,7 +7,7 @@ import { toMupibError } from '../../../cli/shared/errors.ts'
 import { getJson } from '../../../cli/shared/exchange.ts'
 import { readJson } from '../../../cli/shared/files.ts'
 import { readRunFile } from '../../../cli/shared/run-file.ts'
-import { TurnOfEach } from '../../../cli/shared/turn.ts'
+import { TurnOfEach } from '../../../node/turn.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
 import {

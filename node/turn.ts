@@ -1,5 +1,5 @@
 // Runs asynchronous work one after another.
-import { MupibError } from '../../proto/errors.ts'
+import { MupibError } from '../proto/errors.ts'
 
 export const stoppedError = (): MupibError => new MupibError('stopped', 'the service stops')
 
