@@ -4,6 +4,7 @@
 
 import { type ErrorCode, errorCodes, MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
+import { TurnOfEach } from '../turn.ts'
 import { FramedStream, isPeersFault } from './framed-stream.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
@@ -77,38 +78,19 @@ function toErrorCode(bytes: Uint8Array): ErrorCode {
   return errorCodes.find(known => known === code) ?? 'refused'
 }
 
-/** Runs at most `max` tasks at once; the others wait in order. */
-function createGate(max: number): <T>(task: () => Promise<T>) => Promise<T> {
-  const waiting: (() => void)[] = []
-  let running = 0
-  return async task => {
-    if (running >= max) await new Promise<void>(resolve => waiting.push(resolve))
-    else running += 1
-    try {
-      return await task()
-    } finally {
-      // passes the place on to the next in line
-      const next = waiting.shift()
-      if (next === undefined) running -= 1
-      else next()
-    }
-  }
-}
-
 export async function createRequests(options: RequestsOptions): Promise<Requests> {
   const { host } = options
   const protocol = host.protocol('fetch')
   const incoming = new Map<string, FramedStream>()
-  const gate = createGate(networkLimits.requestsTotal)
+  const ofAll = new TurnOfEach<'all'>(networkLimits.requestsTotal)
   // A stream's limit is not enough: a peer can replace its stream while the requests of the old one still run.
-  const peerGates = new Map<string, ReturnType<typeof createGate>>()
-
+  const ofPeer = new TurnOfEach<string>(networkLimits.requestsPerPeer)
   const shares = new TimeShares()
 
   const compute = async (peerId: string, stream: FramedStream, request: Uint8Array): Promise<Uint8Array> => {
     // Requests that rested together must not all go on: the first may use up the share again.
     while (shares.waitMs(peerId) > 0) await shares.rest(peerId)
-    return gate(async () => {
+    return ofAll.run('all', async () => {
       if (!stream.isOpen) return new Uint8Array()
       const begun = performance.now()
       const response = options.onRequest(peerId, request)
@@ -128,7 +110,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
     const responseBytesMax = Math.min(view.getUint32(headerBytes), limits.fetchBytes)
     let reply: Uint8Array
     try {
-      const response = await peerGates.get(peerId)!(() => compute(peerId, stream, request))
+      const response = await ofPeer.run(peerId, () => compute(peerId, stream, request))
       reply =
         response.byteLength <= responseBytesMax ? encode(id, kinds.answer, response) : encodeRefusal(id, 'too_large')
     } catch (error) {
@@ -146,7 +128,6 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
   }
 
   await host.handle(protocol, ['validator'], (raw, peerId) => {
-    if (!peerGates.has(peerId)) peerGates.set(peerId, createGate(networkLimits.requestsPerPeer))
     const stream: FramedStream = new FramedStream(raw, {
       frameBytesMax,
       queueBytesMax: (networkLimits.requestsPerPeer + 1) * frameBytesMax,
