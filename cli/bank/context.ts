@@ -83,7 +83,7 @@ export class Context {
     if (!channels.isRecovered()) return
     const lost = (await channels.unbacked()).map(channel => channels.file(channel)!)
     const own = lost.filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === accounts.heirOf(account))
-    const pledged = own.reduce((sum, file) => sum + neededFor(file), (await this.tokens.debts()).get(account) ?? 0n)
+    const pledged = own.reduce((sum, file) => sum + neededFor(file), this.tokens.debt(account))
     const balance = accounts.balanceOf(account) ?? 0n
     if (pledged > 0n && balance < pledged + amount) throw fundsError(balance, pledged + amount)
   }

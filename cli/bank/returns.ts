@@ -137,7 +137,7 @@ export class Returns {
         else {
           // a lost store took them back, and this one does not know the holder yet
           draft.mustPost(lostPriceEvent(occasion, 'tokens'))
-          draft.add(tokens.putDebt(holder, ((await tokens.debts()).get(holder) ?? 0n) - amount))
+          draft.add(tokens.putDebt(holder, tokens.debt(holder) - amount))
         }
       }
       await this.#context.write([...operations, ...draft.operations])

@@ -242,6 +242,12 @@ export class BankStore {
     return debts
   }
 
+  /** Returns one account's entry of `debts`, or 0. */
+  debt(account: AccountId): bigint {
+    const row = this.#database.get(actorKey(actorPrefixes.debt, account))
+    return row ? readSigned(new Reader(row)) : 0n
+  }
+
   putDebt(account: AccountId, amount: bigint): WriteOp {
     const key = actorKey(actorPrefixes.debt, account)
     return amount === 0n ? drop(key) : put(key, writeSigned(new Writer(9), amount).finish())
