@@ -4,7 +4,7 @@
 // A bank restored from a copy of its store lacks what it confirmed since. So after each of its starts, orders that it
 // confirmed later than its books end are sent again. Repeating an order changes nothing.
 import { setTimeout as pause } from 'node:timers/promises'
-import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
+import { createBackoff } from '../../node/p2p/backoff.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { TurnOfEach } from '../../node/turn.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -108,9 +108,10 @@ export class Outbox implements Sender {
   start(): void {
     this.#redemptions.start()
     this.#transfers.start()
+    const { signal } = this.#closing
     const untilAnswered = async (bank: string): Promise<void> => {
-      const backoff = createBackoff({ ...retry, random: systemRandom })
-      while (!(await this.#askBank(bank))) await pause(backoff.next(), undefined, { signal: this.#closing.signal })
+      const backoff = createBackoff(retry)
+      while (!signal.aborted && !(await this.#askBank(bank))) await backoff.pause(signal)
     }
     this.#asking = Promise.all(this.#knownBanks().map(untilAnswered)).catch(error => this.#context.stopOn(error))
   }

@@ -1,8 +1,7 @@
 // Finds out whether an auditor's store is an old copy or empty: the ledger has blocks signed by it that it does not know,
 // or a bank has paid vendors on its behalf. A bank that is away does not keep the auditor from starting, and is asked
 // until it answers.
-import { setTimeout as pause } from 'node:timers/promises'
-import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
+import { createBackoff } from '../../node/p2p/backoff.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Transfer } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
@@ -57,10 +56,11 @@ export class StoreCheck {
   }
 
   #keepAsking(capMs: number, ask: () => Promise<boolean>): void {
-    const backoff = createBackoff({ firstMs: 200, capMs, random: systemRandom })
+    const { signal } = this.#closing
+    const backoff = createBackoff({ firstMs: 200, capMs })
     const untilAnswered = async (): Promise<void> => {
-      do await pause(backoff.next(), undefined, { signal: this.#closing.signal })
-      while (!(await ask()))
+      do await backoff.pause(signal)
+      while (!signal.aborted && !(await ask()))
     }
     this.#asking.push(untilAnswered().catch(error => this.#context.stopOn(error)))
   }

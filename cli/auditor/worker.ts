@@ -1,7 +1,7 @@
 // Sends items of one kind in order of their numbers until each is done. Failed items are retried after growing
 // pauses, and do not delay later ones.
 import { setTimeout as pause } from 'node:timers/promises'
-import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
+import { createBackoff } from '../../node/p2p/backoff.ts'
 import type { MupibError } from '../../proto/errors.ts'
 import { toMupibError } from '../shared/errors.ts'
 
@@ -79,7 +79,7 @@ export class Worker<T> {
   }
 
   async #run(): Promise<void> {
-    const backoff = createBackoff({ ...retry, random: systemRandom })
+    const backoff = createBackoff(retry)
     while (!this.#options.signal.aborted) {
       const now = performance.now()
       if (this.#retryAt !== undefined && now >= this.#retryAt) {

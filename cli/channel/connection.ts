@@ -1,7 +1,6 @@
 // A channel's client with a stream to its vendor that reconnects by itself, even if the vendor moves.
-import { setTimeout as pause } from 'node:timers/promises'
 import { networkTagOf } from '../../node/client/client.ts'
-import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
+import { createBackoff } from '../../node/p2p/backoff.ts'
 import { createHost, type Host, peerIdFromPublicKey } from '../../node/p2p/host.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { toMupibError } from '../shared/errors.ts'
@@ -85,9 +84,8 @@ export class ChannelConnection {
 
   async #untilConnected(isTold: boolean): Promise<void> {
     const { signal } = this.#ending
-    const backoff = createBackoff({ firstMs: 200, capMs: 5_000, random: systemRandom })
-    const rest = (): Promise<void> => pause(backoff.next(), undefined, { signal }).catch(() => {})
-    if (isTold) await rest()
+    const backoff = createBackoff({ firstMs: 200, capMs: 5_000 })
+    if (isTold) await backoff.pause(signal)
     while (!signal.aborted && !this.client.isConnected) {
       try {
         const there = await this.#channels.listening(this.#channel)
@@ -96,7 +94,7 @@ export class ChannelConnection {
         // a vendor that does not answer is asked again
         if (toMupibError(error).code === 'already_settled') return this.#onSettled(error)
       }
-      await rest()
+      await backoff.pause(signal)
     }
   }
 

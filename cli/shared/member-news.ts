@@ -2,7 +2,7 @@
 // pass on the authority's records. All of them are asked, so one can hide news only if the others do too.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { createBackoff, systemRandom } from '../../node/p2p/backoff.ts'
+import { createBackoff } from '../../node/p2p/backoff.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { fromHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -153,14 +153,14 @@ export class MemberNews {
 
   async #follow(source: Source): Promise<void> {
     const { signal } = this.#closing
-    const backoff = createBackoff({ firstMs: 200, capMs: 5_000, random: systemRandom })
+    const backoff = createBackoff({ firstMs: 200, capMs: 5_000 })
     const isWanted = (): boolean =>
       this.#isOwn(source.name) || !this.#options.home.members.hasEnded(source.role, source.name)
     while (!signal.aborted && isWanted()) {
       const startedAt = performance.now()
       const isNews = await this.#ask(source).catch(error => this.#failed(source, error))
       if (isNews !== undefined && (isNews || performance.now() - startedAt >= longPollMsMin)) backoff.reset()
-      else await pause(backoff.next(), undefined, { signal }).catch(() => {})
+      else await backoff.pause(signal)
     }
   }
 

@@ -155,6 +155,6 @@ export const auditorBugs: readonly PlantedBug[] = [
   bugInLoss(
     'bank-asked-once',
     'an auditor that starts while its bank is away never finds out that its store is old',
-    change('cli/auditor/store-check.ts', 'while (!(await ask()))', 'while (BUG || !(await ask()))'),
+    change('cli/auditor/store-check.ts', '&& !(await ask()))', '&& (BUG || !(await ask())))'),
   ),
 ]
