@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { Bank } from '../bank/bank.ts'
@@ -318,6 +319,23 @@ describe('money', () => {
     vi.spyOn(world.bank, 'transfer').mockRejectedValueOnce(new MupibError('stopped', 'away'))
     opened.push(await world.auditorAt(auditor.home))
     await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(1n), { timeout: 5_000 })
+  })
+
+  it('is not ordered again for a late reply from before a start of the bank', async () => {
+    await started()
+    const auditor = await open({ withholding: 0 })
+    await auditor.outbox.askBanks()
+    const late = withResolvers<void>()
+    const reply = { results: [], balance: 0n, startedAt: world.bank.startedAt }
+    const asked = vi.spyOn(world.bank, 'transfer').mockImplementationOnce(() => late.promise.then(() => reply))
+    const asking = auditor.outbox.askBanks()
+    await vi.waitFor(() => expect(asked).toHaveBeenCalled())
+    asked.mockResolvedValueOnce({ ...reply, startedAt: reply.startedAt + 1 })
+    await auditor.outbox.askBanks()
+    const told = vi.spyOn(world.bank, 'booksUpTo')
+    late.resolve()
+    await asking
+    expect(told).not.toHaveBeenCalled()
   })
 
   it('is counted once while it is redeemed again', async () => {

@@ -10,7 +10,7 @@ import { TurnOfEach } from '../../node/turn.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { type StatementJson, statementToJson } from '../../proto/statements.ts'
+import { statementToJson } from '../../proto/statements.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
@@ -33,13 +33,20 @@ const answersCharsMax = 6 * 1024 * 1024
 /** After a bank's history was read, it waits so many times as long before it can have that done again. */
 const rest = { factor: 20, msMost: 120_000 } as const
 
-interface TransferReply {
+interface Reply<Result> {
+  /** When the bank started, in milliseconds since 1970. */
   readonly startedAt: number
-  readonly results: readonly { readonly payload: Digest; readonly state: string }[]
+  /** The bank's start as it was known when the request left. */
+  readonly expected: number
+  readonly results: readonly Result[]
 }
-interface RedemptionReply {
-  readonly startedAt: number
-  readonly results: readonly { readonly record: Digest; readonly amount: string; readonly state: string }[]
+interface Transferred {
+  readonly payload: Digest
+  readonly state: string
+}
+interface Redeemed {
+  readonly amount: string
+  readonly state: string
 }
 
 /** Reads milliseconds since 1970 from a bank's reply. Throws `malformed`. */
@@ -156,7 +163,7 @@ export class Outbox implements Sender {
     if (members.hasEnded('bank', name)) return true
     try {
       const peer = serviceNamed(servicesFile, name, 'bank')
-      await this.#heard(peer, await this.#transfer(peer, []), [])
+      await this.#heard(peer, await this.#order(peer, '/transfers', { transfers: [] }), [])
       return true
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
@@ -174,11 +181,11 @@ export class Outbox implements Sender {
   async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
-    const reply = await this.#transfer(peer, transfers).catch((error: unknown) => {
+    const reply = await this.#order<Transferred>(peer, '/transfers', { transfers }).catch((error: unknown) => {
       if (part.length > 1 || !(error instanceof MupibError) || error.code !== 'conflict') throw error
       // a store that is now lost already had it paid, perhaps with different rounding
       const startedAt = this.#context.money.bankStart(bank) ?? 0
-      return { startedAt, results: [{ payload: part[0]![1].payload, state: 'repeated' }] }
+      return { startedAt, expected: startedAt, results: [{ payload: part[0]![1].payload, state: 'repeated' }] }
     })
     const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
     const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
@@ -195,8 +202,10 @@ export class Outbox implements Sender {
     for (const [number] of paid) done(number)
   }
 
-  #transfer(peer: Peer, transfers: readonly StatementJson[]): Promise<TransferReply> {
-    return signedCall(this.#caller, peer, 'POST', '/transfers', { transfers })
+  async #order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
+    const expected = this.#context.money.bankStart(peer.name) ?? 0
+    const reply = await signedCall<Pick<Reply<Result>, 'results'>>(this.#caller, peer, 'POST', path, body)
+    return { startedAt: timeIn(reply, 'startedAt'), expected, results: reply.results }
   }
 
   /** Yields as many redemptions at a time as fit into a request. */
@@ -220,7 +229,7 @@ export class Outbox implements Sender {
   async #redeem(bank: string, part: readonly Answered[], done: Done): Promise<void> {
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
     const answers = part.map(({ answer }) => answer)
-    const reply = await signedCall<RedemptionReply>(this.#caller, peer, 'POST', '/redemptions', { answers })
+    const reply = await this.#order<Redeemed>(peer, '/redemptions', { answers })
     const { results } = reply
     const time = Date.now()
     const { money, log } = this.#context
@@ -247,10 +256,12 @@ export class Outbox implements Sender {
   }
 
   /** Stores what a bank has confirmed in a reply. Replies take turns, or a start could be noticed between a reply and its write. */
-  #heard(peer: Peer, reply: unknown, operations: readonly WriteOp[]): Promise<void> {
-    const startedAt = timeIn(reply, 'startedAt')
+  #heard(peer: Peer, { startedAt, expected }: Reply<unknown>, operations: readonly WriteOp[]): Promise<void> {
     return this.#replies.run(peer.name, async () => {
       const known = this.#context.money.bankStart(peer.name) ?? 0
+      // clocks may jump, so times do not tell which of two starts was the later one
+      if (known !== startedAt && known !== expected)
+        throw new MupibError('unreachable', `${peer.name} has started again since it was asked`)
       if (known !== startedAt) await this.#repeatLost(peer, known, startedAt)
       await this.#context.write([{ operations }])
     })
