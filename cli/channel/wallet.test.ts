@@ -18,8 +18,10 @@ import { randomSeed } from '../../proto/keys.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
+import { Budget } from '../shared/shares.ts'
 import { atMost } from '../shared/timers.ts'
 import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
@@ -28,6 +30,7 @@ import { openWalletHome } from '../wallet/home.ts'
 import { draftChannel } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { ChannelConnection } from './connection.ts'
+import { channelWork } from './limits.ts'
 import { closeChannel, openChannel, payChannel, showChannel } from './operations.ts'
 import type { PayOptions } from './paying.ts'
 import { ChannelLedger } from './relays.ts'
@@ -157,6 +160,20 @@ describe('a channel of a wallet', () => {
     expect(await closeChannel(pair.whose, channel, { alone: true, wait: false })).toMatchObject({ state: 'settled' })
     const shown = await showChannel(pair.whose, channel.slice(0, 8))
     expect(shown).toMatchObject({ state: 'settled', reputations: { client: { reputation: 100 } } })
+  })
+
+  it('is charged to its client for the work that offer, opening and claim cause', async () => {
+    const pair = await Pair.start()
+    const spent = vi.spyOn(Budget.prototype, 'spend')
+    const channel = await pair.open()
+    // a wallet shows the opening only if the vendor's news are late
+    const home = openWalletHome(pair.dir)
+    const client = { identity: identityOf(home), checks: new CertificateChecks(home.roots) }
+    const kiosk = { base: pair.till.url, name: 'kiosk', role: 'vendor' } as const
+    await expect(signedCall(client, kiosk, 'POST', `/channels/${channel}/opening`, {})).rejects.toThrow(/answer/)
+    await closeChannel(pair.whose, channel, { alone: true, wait: false })
+    const charges = spent.mock.calls.flatMap(([caller, units]) => (caller === home.fingerprint ? [units] : []))
+    expect(charges).toEqual(expect.arrayContaining(Object.values(channelWork)))
   })
 
   it('goes on with a vendor that was started anew, at another address', async () => {
