@@ -265,7 +265,7 @@ export class Intake {
 
   /**
    * Returns the authorization on a payment to its vendor or holder. With `wait`, waits up to half a minute for the
-   * final one. Throws `not_found`, with the `time` until which none was accepted.
+   * final one. Throws `not_found`, with the `time` until which none was accepted, if that is certain.
    */
   async authorization(digest: Digest, wait: boolean, caller: Certificate): Promise<SignedAuthorization> {
     const time = Date.now()
@@ -274,8 +274,10 @@ export class Intake {
     const told = await authorizations.told(digest)
     const kept = this.#presentedTo(digest, caller)
     const authorization = kept && (wait ? await authorizations.after(digest, waitMsMax) : told)
-    if (!authorization) throw new MupibError('not_found', `no payment ${digest} was presented here`, { time })
-    return authorization
+    if (authorization) return authorization
+    // After a recovery, nobody knows whose an approved payment is until its till has presented it again.
+    const denial = told?.statement.answer === 'approved' ? {} : { time }
+    throw new MupibError('not_found', `no payment ${digest} was presented here`, denial)
   }
 
   /** Returns the payment as presented, if the caller is a party to it. */

@@ -177,6 +177,29 @@ it('a recovered auditor repeats the transfers of its lost store if the bank lose
   expect(world.bank.account(toHex(kiosk.till.home.key.publicKey)).balance).toBe(8n)
 })
 
+it('a till refuses no sale that a recovered auditor had approved and paid for', async () => {
+  const auditor = await world.auditor(20)
+  const kiosk = await world.till('kiosk')
+  const wallet = await world.wallet('alice')
+  await openAccounts()
+  await wallet.withdraw(5)
+  const { present } = Auditors.prototype
+  const losing = vi.spyOn(Auditors.prototype, 'present').mockImplementation(async function (this: Auditors, sale) {
+    await present.call(this, sale)
+    throw new MupibError('timeout', 'the reply is lost')
+  })
+  onTestFinished(() => losing.mockRestore())
+  const { digest } = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 5n, deadlineMs: 1_000 })).entry
+  await kiosk.stop()
+  await auditor.outbox.settled()
+  await world.restartAuditor(wipe, true)
+  // past the deadline, one more presentation fails
+  losing.mockReset().mockRejectedValueOnce(new MupibError('rate_limited', 'busy'))
+  const { till } = await world.till('kiosk')
+  await vi.waitFor(() => expect(till.sale(digest).state).not.toBe('presented'), 10_000)
+  expect(till.sale(digest).state).toBe('delivered')
+})
+
 it('an auditor gets back what it had approved, and who waited for it has the tokens again', async () => {
   let auditor = await world.auditor(20)
   const { till } = await world.till('kiosk')
