@@ -144,7 +144,7 @@ export async function restoreWallet(
     certificate,
     genesis.roots.map(({ der }) => parseCertificate(der)),
   )
-  if (statOf(join(folder, 'config.json')) || statOf(join(folder, 'key.json')))
+  if (['config.json', 'key.json', 'store'].some(part => statOf(join(folder, part))))
     throw new MupibError('bad_input', `${folder} holds a wallet already`, { hint: 'name another folder' })
   if (statOf(join(folder, 'genesis.json')) && statOf(join(folder, 'users')))
     throw new MupibError('bad_input', `${folder} holds a network`, { hint: 'name a new folder with --dir' })

@@ -374,6 +374,17 @@ describe('a wallet whose folder is an old copy', () => {
 })
 
 describe('a restored wallet', () => {
+  it('takes over no store that was left in its folder', async () => {
+    const { world } = await setUp(3)
+    const wallet = await world.wallet('alice')
+    const file = path.join(world.net.dir, 'alice.json')
+    await backUp(wallet, file, undefined)
+    await wallet.close()
+    const { dir } = wallet.home
+    for (const name of ['config.json', 'key.json']) fs.rmSync(path.join(dir, name))
+    await expect(restoreWallet(file, dir, world.net.dir, undefined)).rejects.toThrow(/holds a wallet/)
+  })
+
   it('learns from auditor and bank what was spent and given back since its backup', async () => {
     const { world } = await setUp(3, { paymentMs: 3_000 })
     await world.till('kiosk')
