@@ -12,6 +12,8 @@ const unpaidBytesPerDay = 64 * 1024 * 1024
 const paymentBytes = 2_048
 const tokenBytes = 200
 
+const msOf = (tokens: number): number => ((paymentBytes + tokens * tokenBytes) / unpaidBytesPerDay) * dayMs
+
 export class UnpaidStorage {
   /** When each user's bytes will have been paid off, by the monotonic clock. */
   readonly #dueAt = new LRUCache<string, number>({
@@ -20,17 +22,21 @@ export class UnpaidStorage {
     sizeCalculation: () => 1,
   })
 
-  /** Counts a payment of so many tokens that was stored and refused. */
+  /** Counts a payment of so many tokens that was stored and has brought nothing. */
   count(user: string, tokens: number): void {
-    const ms = ((paymentBytes + tokens * tokenBytes) / unpaidBytesPerDay) * dayMs
-    this.#dueAt.set(user, Math.max(this.#dueAt.get(user) ?? 0, performance.now()) + ms)
+    this.#dueAt.set(user, Math.max(this.#dueAt.get(user) ?? 0, performance.now()) + msOf(tokens))
+  }
+
+  /** Takes back the count of a payment that has turned out to be good. */
+  forgive(user: string, tokens: number): void {
+    this.#dueAt.set(user, (this.#dueAt.get(user) ?? 0) - msOf(tokens))
   }
 
   /** Throws `rate_limited` while a user is more than a day ahead. */
   check(user: string): void {
     const retryAfterMs = Math.ceil((this.#dueAt.get(user) ?? 0) - performance.now() - dayMs)
     if (retryAfterMs <= 0) return
-    throw new MupibError('rate_limited', 'too many payments of this user were refused', {
+    throw new MupibError('rate_limited', 'too many payments of this user were refused or are open', {
       hint: `try again in ${Math.ceil(retryAfterMs / 60_000)} min`,
       retryAfterMs,
     })
