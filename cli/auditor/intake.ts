@@ -178,15 +178,16 @@ export class Intake {
     const { payment } = presented
     const { findings, authorizations, queues } = this.#parts
     const kept = this.#keptOf(presented, vendor)
-    const keep: Change = { operations: this.#context.store.payments.putPresented(digest, kept) }
-    const reason = staticRefusal(payment, this.#context.home) ?? (this.#hasAccount(payment) ? undefined : 'no_account')
+    const { store, home } = this.#context
+    const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
+    const reason = staticRefusal(payment, home) ?? (this.#hasAccount(payment) ? undefined : 'no_account')
     if (reason !== undefined) {
       const changes = [keep, authorizations.rule(digest, { answer: 'declined', reason })]
       if (reason === 'wrong_auditor') changes.push(findings.presented(reason, digest, vendor.name, kept))
       void this.#context.write(changes)
       return
     }
-    const facts = factsOf(payment, this.#context.home.members)
+    const facts = factsOf(payment, home.members)
     const taken = { payment, vendor: vendor.facts.publicKey, worth: totalOf(facts.worth) }
     queues.place(toHex(payment.holder), { digest, facts, payment: taken }, () => [keep])
     this.#payments += 1
@@ -250,7 +251,10 @@ export class Intake {
     const { store, home } = this.#context
     const mark = await store.payments.newestOf(user)
     if (!mark) return undefined
-    const payment = store.payments.presented(mark.digest)?.payment ?? this.#recordedPayment(toHex(user), mark)
+    const presented = store.payments.presented(mark.digest)?.payment
+    // stores of earlier versions have marked payments for other auditors, which no wallet could verify
+    if (presented && presented.auditor !== home.name) return undefined
+    const payment = presented ?? this.#recordedPayment(toHex(user), mark)
     return payment && signedParts(home.network, payment)
   }
 

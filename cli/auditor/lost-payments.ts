@@ -92,14 +92,15 @@ export class LostPayments {
   ): void {
     const { authorizations, settling, queues } = this.#parts
     const { payment } = kept
-    const keep: Change = { operations: this.#context.store.payments.putPresented(digest, kept) }
+    const { store, home } = this.#context
+    const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
     if (!approval) {
       void this.#context.write([keep, authorizations.rule(digest, { answer: 'declined', reason: storeLost })])
       return
     }
     const user = toHex(payment.holder)
     const payee = toHex(vendor.facts.publicKey)
-    const facts = factsOf(payment, this.#context.home.members)
+    const facts = factsOf(payment, home.members)
     const worth = totalOf(facts.worth)
     const ordered = this.#own('transfer', shown?.transfer, digest)
     const transfer =

@@ -140,17 +140,16 @@ export class PaymentStore {
     return undefined
   }
 
-  putPresented(digest: Digest, kept: KeptPayment): WriteOp[] {
+  /** `auditor` is the own name. A payment for another one does not become its holder's newest: any vendor can show one. */
+  putPresented(digest: Digest, kept: KeptPayment, auditor: string): WriteOp[] {
     const writer = new Writer(2_048 + kept.payment.tokens.length * 72)
       .u64(kept.takenAt)
       .bytes(kept.certificate)
       .bytes(kept.vendorCertificate)
     writePayment(writeStatement(writer, kept.presentation), kept.payment)
     const { holder, time, signature } = kept.payment
-    return [
-      put(actorKey(actorPrefixes.presented, digest), writer.finish()),
-      this.putMark(holder, { digest, time, signature }),
-    ]
+    const marks = kept.payment.auditor === auditor ? [this.putMark(holder, { digest, time, signature })] : []
+    return [put(actorKey(actorPrefixes.presented, digest), writer.finish()), ...marks]
   }
 
   putMark(holder: Uint8Array, { digest, time, signature }: PaymentMark): WriteOp {

@@ -204,7 +204,7 @@ export interface ServedTill {
 
 /** A network with a bank that serves. Each test adds auditors, vendors and wallets. */
 export class PartyWorld extends BankWorld {
-  #auditor: { readonly auditor: Auditor; readonly server: FastifyInstance } | undefined
+  readonly #auditors = new Map<string, { readonly auditor: Auditor; readonly server: FastifyInstance }>()
 
   static async start(...founding: Parameters<typeof foundBank>): Promise<PartyWorld> {
     const world = new PartyWorld(await foundBank(...founding))
@@ -218,12 +218,12 @@ export class PartyWorld extends BankWorld {
     return auditor
   }
 
-  /** Starts the real auditor, with this much money at the bank to pay vendors. */
-  async auditor(w0: number, money = 10_000): Promise<Auditor> {
-    await openAccount(this.bank, this.net, 'auditor', 'auditor', money, keyOf('auditor'))
-    const folder = writeHome(this.net, 'auditor', { services: '../services.json', trust: { w0 } })
+  /** Starts a real auditor, with this much money at the bank to pay vendors. */
+  async auditor(w0: number, money = 10_000, name = 'auditor'): Promise<Auditor> {
+    await openAccount(this.bank, this.net, 'auditor', name, money, keyOf(name))
+    const folder = writeHome(this.net, 'auditor', { services: '../services.json', trust: { w0 } }, name)
     const auditor = await this.#serveAuditor(folder, false)
-    this.onClose(() => this.#auditor!.auditor.close())
+    this.onClose(() => this.#auditors.get(name)!.auditor.close())
     return auditor
   }
 
@@ -232,14 +232,14 @@ export class PartyWorld extends BankWorld {
     const auditor = await Auditor.open({ home, recover })
     const options = { identity: identityOf(home), checks: auditor.checks }
     const server = createAuditorServer(auditor, await auditorOperations(auditor), options)
-    this.#auditor = { auditor, server }
-    await this.serve('auditor', server)
+    this.#auditors.set(home.name, { auditor, server })
+    await this.serve(home.name, server)
     return auditor
   }
 
-  /** Stops the auditor, does something to its files, and starts it again. */
+  /** Stops the first auditor, does something to its files, and starts it again. */
   async restartAuditor(meanwhile: (store: string) => void, recover = false): Promise<Auditor> {
-    const { auditor, server } = this.#auditor!
+    const { auditor, server } = this.#auditors.get('auditor')!
     await server.close()
     await auditor.close()
     meanwhile(auditor.home.store)

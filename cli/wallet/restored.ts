@@ -12,7 +12,7 @@ import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'
 import { issuerOf, type WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
-import { byAge } from './rules.ts'
+import { byAge, type OwnToken, type TokenName, tokenName } from './rules.ts'
 import type { Restoration } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
@@ -107,8 +107,19 @@ export async function statesAt(
   return states
 }
 
+/** Returns the tokens of payments whose auditor has ended without a final answer. It may have used them (U4). */
+async function strandedTokens({ store }: WalletBook): Promise<Set<TokenName>> {
+  const names = new Set<TokenName>()
+  for await (const entry of store.newest(Number.POSITIVE_INFINITY)) {
+    if (entry.kind !== 'payment' || entry.state !== 'declined') continue
+    const answer = entry.authorization?.statement.answer ?? 'pending'
+    if (answer === 'pending') for (const token of entry.payment.tokens) names.add(tokenName(token))
+  }
+  return names
+}
+
 /**
- * Asks about all unchecked tokens. Throws `too_early` while an older payment may still be presented, and if somebody
+ * Asks about all unchecked tokens. Returns those that seem unused but may only go back to the bank. Throws `too_early` while an older payment may still be presented, and if somebody
  * does not answer.
  */
 export async function checkRestored(
@@ -116,27 +127,30 @@ export async function checkRestored(
   home: WalletHome,
   book: WalletBook,
   { restoredAt }: Restoration,
-): Promise<void> {
+): Promise<OwnToken[]> {
   const unchecked = book.tokensIn('unchecked')
-  if (unchecked.length === 0) return
+  if (unchecked.length === 0) return []
   const surely = restoredAt + home.genesis.timing.paymentMs
   if (Date.now() <= surely)
     throw new MupibError('too_early', `payments from before the restore may run until ${isoTime(surely)}`, {
       hint: 'mupib user recover after that; until then these tokens pay for nothing',
       unchecked: unchecked.length,
     })
-  const [atAuditor, atBank] = await Promise.all([
+  const [atAuditor, atBank, stranded] = await Promise.all([
     statesAt('auditor', parties, home, unchecked),
     statesAt('bank', parties, home, unchecked),
+    strandedTokens(book),
   ])
   // An auditor's word alone ends no token. If it is true, the bank will say the same once it has paid.
   const used = unchecked.filter((token, at) => atBank[at] === 'consumed' && book.isUnchanged(token))
-  const free = unchecked.filter(
+  const unused = unchecked.filter(
     (token, at) => atBank[at] === 'unknown' && atAuditor[at] === 'unknown' && book.isUnchanged(token),
   )
+  const free = unused.filter(token => !stranded.has(tokenName(token)))
   if (free.length + used.length > 0) await book.apply({ type: 'check', free, used })
   if (atAuditor.some((state, at) => state === 'unsure' && atBank[at] === 'unknown'))
     throw new MupibError('too_early', `${home.own.auditor} may still hear of payments that its store lacks`, {
       hint: `mupib user recover again in ${Math.ceil(home.genesis.timing.paymentMs / 1_000)} s, or when the auditor's bank is back`,
     })
+  return unused.filter(token => stranded.has(tokenName(token)))
 }

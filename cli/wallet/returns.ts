@@ -33,20 +33,21 @@ function partsOf(tokens: readonly OwnToken[]): OwnToken[][] {
   return parts.map(part => part.tokens)
 }
 
-/** Signs tokens back to the bank and stores that: `count` of them, or all. Throws `insufficient_tokens`. */
+/** Signs tokens back to the bank and stores that: `count` of them, or all; by default of the free ones. Throws `insufficient_tokens`. */
 export async function beginReturns(
   home: WalletHome,
   book: WalletBook,
   count: number | undefined,
-  kind: 'free' | 'unchecked' = 'free',
+  among: readonly OwnToken[] = book.tokensIn('free'),
 ): Promise<readonly ReturnEntry[]> {
   const now = Date.now()
-  const tokens = book.tokensIn(kind).filter(({ group }) => group.expiry > now)
+  const tokens = among.filter(({ group }) => group.expiry > now)
   if (count !== undefined && tokens.length < count)
-    throw new MupibError('insufficient_tokens', `${count} tokens to give back, and ${tokens.length} are ${kind}`)
+    throw new MupibError('insufficient_tokens', `${count} tokens to give back, and ${tokens.length} are free`)
   const entries = partsOf(tokens.sort(byAge).slice(0, count)).map(part =>
     signReturn(home, book.nextNumber(), part, now),
   )
+  if (entries.length === 0) return []
   // all at once: between two writes, a payment could take tokens of a later part
   await book.note(
     entries,

@@ -7,7 +7,8 @@
 //    A vendor's word frees none.
 // U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
 //    remains a claim against the vendor.
-//    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank.
+//    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank. They
+//    never become free, not even after the checks of U6.
 // U5 Tokens on their way back to the bank never become free again. The ledger's verdict ends them. If the bank refuses
 //    a return because some were used, the others go back in a new one. Only those that the auditor has in a payment
 //    become unchecked instead.

@@ -308,7 +308,7 @@ export class Wallet {
     const began = this.book.openEntries.filter(({ number }) => !outcomes.some(({ entry }) => entry.number === number))
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
     const old = mayBeOld ? await this.#checkStore().then(() => undefined, toMupibError) : undefined
-    const problem = await this.checkRestored().then(() => undefined, toMupibError)
+    const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
     return { outcomes, problem: problem ?? unasked.get(this.home.own.bank) ?? old }
   }
 
@@ -344,7 +344,11 @@ export class Wallet {
     const asked = await this.#once(entry, () => this.#askVendor(entry, false))
     if (asked.entry.state !== 'open') return asked
     if (this.home.members.hasEnded('auditor', entry.payment.auditor))
-      return this.#once(asked.entry, () => endPayment(this.home, this.#parties, this.book, asked.entry))
+      return this.#once(asked.entry, async () => {
+        // this may sign a return; if the store turns out to be old, the tokens become unchecked instead
+        await this.#checkStore().catch(() => {})
+        return endPayment(this.home, this.#parties, this.book, asked.entry)
+      })
     const ruled = await this.#once(asked.entry, () => this.#inquire(asked.entry))
     if (ruled.entry.state !== 'claim' || asked.problem) return ruled
     return this.#once(ruled.entry, () => this.#askVendor(ruled.entry, false))
@@ -384,7 +388,7 @@ export class Wallet {
     // a restored store knows only the certificates in genesis
     await this.#news.refresh()
     await dropUsed(this.home, this.#parties, this.book)
-    return this.#finishReturns(await beginReturns(this.home, this.book, undefined, 'unchecked'))
+    return this.#finishReturns(await beginReturns(this.home, this.book, undefined, this.book.tokensIn('unchecked')))
   }
 
   #finishReturns(entries: readonly ReturnEntry[]): Promise<readonly Outcome<ReturnEntry>[]> {
@@ -394,11 +398,21 @@ export class Wallet {
   }
 
   /**
-   * Asks auditor and bank about the tokens of a restored wallet (U6). Throws `too_early`, and if one of them does not
-   * answer.
+   * Asks auditor and bank about the tokens of a restored wallet (U6), and returns to the bank those that must not be
+   * spent. Throws `too_early`, and if one of them does not answer.
    */
-  async checkRestored(): Promise<void> {
-    if (this.restoration) await checkRestored(this.#parties, this.home, this.book, this.restoration)
+  async checkRestored(): Promise<readonly Outcome<ReturnEntry>[]> {
+    const { home, book, restoration } = this
+    if (!restoration) return []
+    const stranded = await checkRestored(this.#parties, home, book, restoration)
+    return this.#finishReturns(
+      await beginReturns(
+        home,
+        book,
+        undefined,
+        stranded.filter(token => book.isUnchanged(token)),
+      ),
+    )
   }
 
   /** Returns what the wallet holds. Amounts in minor units. */

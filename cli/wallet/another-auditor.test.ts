@@ -1,0 +1,103 @@
+// A wallet whose user moves to another auditor, with the real bank, auditors and tills.
+import * as fs from 'node:fs/promises'
+import * as path from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { afterEach, expect, it, vi } from 'vitest'
+import { toHex } from '../../proto/bytes.ts'
+import { signStatement } from '../../proto/statements.ts'
+import { type Auditor, transactionsOf } from '../auditor/auditor.ts'
+import { endMember, openAccount } from '../testing/bank.ts'
+import { keepCopy, restoreCopy } from '../testing/homes.ts'
+import { PartyWorld } from '../testing/party-world.ts'
+import { backUp, restoreWallet } from './operations.ts'
+import type { Wallet } from './wallet.ts'
+
+let world: PartyWorld
+afterEach(() => world.close())
+
+const nowhere = 'http://127.0.0.1:9'
+const newspaper = (price: bigint) => ({ vendor: 'kiosk', item: 'newspaper', price })
+const atSecond = () => world.wallet('alice', 0, { auditor: 'auditor-2' })
+
+/** Alice has three tokens, and names the first auditor. */
+async function setUp(timing = {}) {
+  world = await PartyWorld.start(['auditor-2'], timing)
+  const [first, second] = [await world.auditor(20), await world.auditor(20, 10_000, 'auditor-2')]
+  await openAccount(world.bank, world.net, 'vendor', 'kiosk')
+  const kiosk = await world.till('kiosk', { auditors: ['auditor', 'auditor-2'] })
+  const wallet = await world.wallet('alice', 3)
+  await wallet.withdraw(3)
+  return { first, second, kiosk, wallet }
+}
+
+async function endFirstAuditor(): Promise<void> {
+  endMember(world.net, 'auditor')
+  await vi.waitFor(() => expect(world.bank.home.members.hasEnded('auditor', 'auditor')).toBe(true))
+}
+
+/** Has an auditor send its queues, and returns the ledger's verdicts on the user's tokens in its first block. */
+async function verdictsAt(auditor: Auditor, { home }: Wallet): Promise<string[]> {
+  await auditor.flush()
+  const block = auditor.blockAnswer(toHex(home.key.publicKey), 1)
+  return block ? transactionsOf(block).flatMap(({ tokens }) => tokens.map(({ verdict }) => verdict)) : []
+}
+
+it('pays there although a vendor has shown it a payment for the first', async () => {
+  const { second, kiosk, wallet } = await setUp()
+  const { given, presentation } = kiosk.till.sale((await wallet.pay(newspaper(1n))).entry.digest)
+  await wallet.close()
+  const { key, certificate } = kiosk.till.home
+  const misled = signStatement({ ...presentation.statement, auditor: 'auditor-2' }, key)
+  const { statement } = await second.intake.present({ ...given, presentation: misled }, certificate)
+  expect(statement.reason).toBe('wrong_auditor')
+  const { holder, time, signature } = given.payment
+  const { payments } = second.context.store
+  expect(await payments.newestOf(holder)).toBeUndefined()
+  // as an earlier version left it
+  await second.context.write([
+    { operations: [payments.putMark(holder, { digest: statement.payload, time, signature })] },
+  ])
+  expect((await (await atSecond()).pay(newspaper(1n))).entry.state).toBe('delivered')
+})
+
+it('as an old copy, gives no tokens of an open payment back that were spent there since', async () => {
+  const { second, kiosk, wallet } = await setUp()
+  vi.spyOn(kiosk.till, 'take').mockRejectedValueOnce(new Error('out of order'))
+  expect((await wallet.pay({ ...newspaper(3n), deadlineMs: 300 })).entry.state).toBe('open')
+  await wallet.close()
+  keepCopy(wallet.home.store)
+  await pause(300)
+  const original = await atSecond()
+  expect((await original.recover(true)).outcomes).toMatchObject([{ entry: { state: 'declined' } }])
+  await endFirstAuditor()
+  expect((await original.pay(newspaper(3n))).entry.state).toBe('delivered')
+  await original.close()
+  restoreCopy(wallet.home.store)
+  await (await atSecond()).recover(false)
+  expect([world.moneyOf(wallet), await verdictsAt(second, wallet)]).toEqual([0n, ['11', '11', '11']])
+})
+
+it('after a restore, frees no tokens of a payment whose auditor has ended, but gives them back', async () => {
+  const { first, kiosk, wallet } = await setUp({ paymentMs: 1_500 })
+  const [file, bank] = [path.join(world.net.dir, 'alice.json'), world.urlOf('bank')]
+  const take = kiosk.till.take.bind(kiosk.till)
+  vi.spyOn(kiosk.till, 'take').mockImplementationOnce(async (...given) => {
+    await backUp(wallet, file, undefined)
+    return take(...given)
+  })
+  expect((await wallet.pay(newspaper(3n))).entry.state).toBe('delivered')
+  await Promise.all([wallet.close(), kiosk.stop()])
+  // the auditor gets them onto the ledger, and ends before the bank hears of it
+  world.address('bank', nowhere)
+  expect(await verdictsAt(first, wallet)).toEqual(['11', '11', '11'])
+  await first.close()
+  await endFirstAuditor()
+  world.address('bank', bank)
+  const { dir } = wallet.home
+  await fs.rm(dir, { recursive: true })
+  await restoreWallet(file, dir, world.net.dir, undefined)
+  const restored = await atSecond()
+  await vi.waitFor(async () => expect((await restored.recover()).problem).toBeUndefined(), { timeout: 10_000 })
+  expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 0, open: 0, totals: { lost: 3 } })
+  expect(await restored.history(1)).toMatchObject([{ kind: 'return', refunded: 0 }])
+})
