@@ -73,6 +73,17 @@ it("no certificate is issued for somebody else's key, or for one that is being r
   await expect(issued('alice', 'three', key)).rejects.toEqual(withCode('certificate_dead'))
 })
 
+it('no user gets a certificate for the key of a member, admitted or not, or the other way round', async () => {
+  const issued = async (role: 'user' | 'auditor', name: string, key?: Uint8Array): Promise<Uint8Array> => {
+    const options = { role, out: join(folder, name), days: 1, ...(key && { publicKey: toHex(key) }) }
+    return readOwnCertificate((await issue({ dir: network.dir }, name, options)).file!).facts.publicKey
+  }
+  const { members, validators } = openAuthorityHome({ dir: network.dir }).genesis
+  for (const key of [members[0]!.certificate.publicKey, validators[0]!.publicKey, await issued('auditor', 'coming')])
+    await expect(issued('user', 'mallory', key)).rejects.toEqual(withCode('conflict'))
+  await expect(issued('auditor', 'late', await issued('user', 'early'))).rejects.toEqual(withCode('conflict'))
+})
+
 it('revoke takes the name of a user or a vendor that has one certificate', async () => {
   const issued = (role: 'user' | 'vendor', out: string) =>
     issue({ dir: network.dir }, 'bo', { role, out: join(folder, out), days: 1 })

@@ -17,7 +17,7 @@ import { type Decision, decide, type Request } from './decide.ts'
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
 import { knownMembers, memberNamed } from './members.ts'
 import { readPending, revokedCertificates } from './records.ts'
-import { checkOwner, issuedFor, issuedTo, keepIssued, keptRoles, keysOf, replacedBy } from './users.ts'
+import { checkOwner, issuedFor, issuedTo, keepIssued, keepOwner, keptRoles, keysOf, replacedBy } from './users.ts'
 
 const dayMs = 86_400_000
 /** A new certificate starts a little in the past, so that clocks that are behind accept it at once. */
@@ -314,10 +314,8 @@ export async function issue(
   const key = publicKey === undefined ? signingKeyFromSeed(seed).publicKey : parsePublicKey(publicKey, '--public-key')
   const now = Date.now()
   const kept = keptRoles.find(candidate => candidate === role)
-  if (kept) {
-    checkOwner(home, kept, name, key)
-    checkUnrevoked(home, issuedFor(home, kept, name, key))
-  }
+  checkOwner(home, role, name, key)
+  if (kept) checkUnrevoked(home, issuedFor(home, kept, name, key))
   const replaced = kept ? replacedBy(home, kept, name, key) : []
   const certificate = await issueCertificate({
     issuer: home.root,
@@ -330,6 +328,7 @@ export async function issue(
     notAfter: now + days * dayMs,
   })
   if (kept) keepIssued(home, kept, certificate)
+  else keepOwner(home, certificate)
   mkdirSync(out, { recursive: true, mode: 0o700 })
   if (publicKey === undefined) writeKeyFile(keyFile, seed)
   writeAtomic(certificateFile, certificateToPem(certificate))

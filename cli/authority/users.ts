@@ -10,6 +10,7 @@ import { limits } from '../../proto/limits.ts'
 import type { Role } from '../../proto/records.ts'
 import { statOf, writeAtomic } from '../shared/files.ts'
 import { type AuthorityHome, readCertificate } from './home.ts'
+import { knownMembers } from './members.ts'
 
 /** Roles whose certificates are stored here; those of members are on the ledger. */
 export const keptRoles = ['user', 'vendor'] as const satisfies readonly Role[]
@@ -50,19 +51,36 @@ export const keysOf = (replaced: readonly Issued[]): string[] => [
   ...new Set(replaced.map(({ certificate }) => toHex(certificate.facts.publicKey))),
 ]
 
-/** Names the person whose key this is. */
+/** Names the party whose key this is. */
 const ownerFile = ({ folder }: Pick<AuthorityHome, 'folder'>, key: Uint8Array): string =>
   join(folder, 'keys', toHex(key))
 
+/** Returns role and name of whoever has or had a key. Those of genesis, and members of earlier versions, have no file. */
+function ownerOf(home: AuthorityHome, key: Uint8Array): string | undefined {
+  const file = ownerFile(home, key)
+  if (statOf(file)) return readFileSync(file, 'utf8').trim()
+  const isKey = ({ publicKey }: { readonly publicKey: Uint8Array }): boolean => bytesEqual(publicKey, key)
+  const member = knownMembers(home).find(({ certificates }) => certificates.some(({ facts }) => isKey(facts)))
+  if (member) return `${member.role} ${member.name}`
+  const validator = home.genesis.validators.find(isKey)
+  return validator && `validator ${validator.name}`
+}
+
 /**
  * Throws `conflict` if a key is somebody else's. Whoever got a certificate for it could have it replaced, and so take
- * over that person's money and end their trust.
+ * over that party's money and end its trust.
  */
-export function checkOwner(home: AuthorityHome, role: KeptRole, name: string, key: Uint8Array): void {
-  const file = ownerFile(home, key)
-  const owner = statOf(file) && readFileSync(file, 'utf8').trim()
+export function checkOwner(home: AuthorityHome, role: Role, name: string, key: Uint8Array): void {
+  const owner = ownerOf(home, key)
   if (owner && owner !== `${role} ${name}`)
     throw new MupibError('conflict', `this is the key of the ${owner}`, { field: 'publicKey' })
+}
+
+/** Stores whose key a certificate is for. */
+export function keepOwner(home: Pick<AuthorityHome, 'folder'>, { role, name, facts }: Certificate): void {
+  const file = ownerFile(home, facts.publicKey)
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
+  writeAtomic(file, `${role} ${name}\n`)
 }
 
 /** Returns a person's certificates for one key. */
@@ -74,8 +92,7 @@ export const issuedFor = (home: AuthorityHome, role: KeptRole, name: string, key
 /** Stores a certificate before it is handed out. */
 export function keepIssued(home: Pick<AuthorityHome, 'folder'>, role: KeptRole, certificate: Certificate): void {
   const folder = folderOf(home, role, certificate.name)
-  const owner = ownerFile(home, certificate.facts.publicKey)
-  for (const made of [folder, dirname(owner)]) mkdirSync(made, { recursive: true, mode: 0o700 })
-  writeAtomic(owner, `${role} ${certificate.name}\n`)
+  keepOwner(home, certificate)
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
   writeAtomic(join(folder, `${certificate.facts.fingerprint.slice(0, 16)}.pem`), certificateToPem(certificate))
 }

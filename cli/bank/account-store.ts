@@ -3,7 +3,7 @@
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
-import { assert } from '../../proto/errors.ts'
+import { assert, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { signatureBytes } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
@@ -154,11 +154,16 @@ export class AccountStore implements BooksView {
 
   /**
    * Returns the account for a party's certificate. Auditors keep their account when they change their key, because
-   * their names belong to the ledger.
+   * their names belong to the ledger. Throws `conflict` if the key has somebody else's account.
    */
   accountOf({ name, role, facts }: Certificate): AccountId {
     const key = toHex(facts.publicKey)
-    return role === 'auditor' ? (this.accountNamed(role, name) ?? key) : key
+    const account = role === 'auditor' ? (this.accountNamed(role, name) ?? key) : key
+    const owner = this.account(account)
+    if (!owner || (owner.role === role && owner.name === name)) return account
+    throw new MupibError('conflict', `this key has the account of ${owner.role} ${owner.name}`, {
+      field: 'certificate',
+    })
   }
 
   /** Returns the newest account of whoever had this key; the key itself if none has replaced it. */

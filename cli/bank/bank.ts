@@ -221,7 +221,7 @@ export class Bank {
     return this.account(key)
   }
 
-  /** Returns the key of the account for a party's certificate, whether the account is open or not. */
+  /** Returns the key of the account for a party's certificate, whether the account is open or not. Throws `conflict`. */
   accountOf(certificate: Certificate): AccountId {
     return this.#context.accounts.accountOf(certificate)
   }

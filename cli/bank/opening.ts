@@ -1,5 +1,6 @@
 // Opens accounts for certificates. Accounts of users and vendors belong to a key, so a person with a new key gets
 // another one under the same name, and the money of the earlier ones moves there.
+import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
@@ -17,12 +18,13 @@ export async function openAccount(context: Context, certificate: Certificate): P
   const role = partyRoles.find(candidate => candidate === certificate.role)
   if (!role) throw new MupibError('wrong_role', `a ${certificate.role} has no account`, { field: 'certificate' })
   const key = accounts.accountOf(certificate)
-  const known = accounts.account(key)
-  if (known && (known.role !== role || known.name !== name))
-    throw new MupibError('conflict', `this key has the account of ${known.role} ${known.name}`, {
-      field: 'certificate',
-    })
-  if (!known) {
+  if (!accounts.account(key)) {
+    // no certificate proves that its holder has the key, and an auditor's money would come to this account
+    const auditor = context.home.members
+      .all('auditor')
+      .find(({ certificates }) => certificates.some(({ publicKey }) => toHex(publicKey) === key))
+    if (auditor && (role !== 'auditor' || auditor.name !== name))
+      throw new MupibError('conflict', `this is a key of the auditor ${auditor.name}`, { field: 'certificate' })
     const taken = accounts.accountNamed(role, name)
     if (taken !== undefined && !replacedKeys.includes(taken))
       throw new MupibError('name_taken', `${role} ${name} has an account with another key`, {

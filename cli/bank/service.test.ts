@@ -57,10 +57,24 @@ describe('accounts', () => {
     await expect(served.open(await identify(served.net, 'bank', 'bank-2'))).rejects.toMatchObject({
       code: 'wrong_role',
     })
-    await expect(served.ask(second, 'GET', '/account')).resolves.toMatchObject({ role: 'vendor' })
+    await expect(served.ask(second, 'GET', '/account')).rejects.toMatchObject({ code: 'conflict' })
     await expect(served.ask(await identify(served.net, 'user', 'nobody'), 'GET', '/account')).rejects.toMatchObject({
       code: 'no_account',
     })
+  })
+
+  it('of auditors are closed to users with a certificate for the same key', async () => {
+    const conflict = { code: 'conflict' }
+    const rich = await served.party('auditor', 10n)
+    const thief = await identify(served.net, 'user', 'thief', rich.key)
+    await expect(served.withdraw(thief, 10)).rejects.toMatchObject(conflict)
+    // nor can a user wait under the key of an auditor that has no account yet
+    const coming = await identify(served.net, 'auditor', 'coming')
+    admit(served.net, coming.certificate)
+    await vi.waitUntil(() => served.bank.home.members.find('auditor', 'coming'))
+    await expect(served.open(await identify(served.net, 'user', 'squatter', coming.key))).rejects.toMatchObject(
+      conflict,
+    )
   })
 
   it('take each deposit once, up to 2^63 - 1', async () => {

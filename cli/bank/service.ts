@@ -1,7 +1,7 @@
 // The bank's HTTP API: parties with an account ask about their own; everything else is for its operator.
 import swagger from '@fastify/swagger'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { bytesEqual, bytesOfHex, fromHex, toHex } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../proto/statements.ts'
@@ -79,6 +79,7 @@ async function sendStatement(reply: FastifyReply, { format }: Format, bank: Bank
 function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   const parties = { access: partyRoles }
   const accountOf = (request: FastifyRequest): AccountId => bank.accountOf(callerOf(request))
+  const holderOf = (request: FastifyRequest): Uint8Array => bytesOfHex(accountOf(request))
   const { withdrawal, redemption, transfer, statement, statementOf } = bankSchemas
   server.get('/account', { config: parties, schema: bankSchemas.account }, request =>
     accountToJson(bank.account(accountOf(request))),
@@ -97,16 +98,15 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     '/withdrawals',
     { config: { access: ['user'], work: workOf.withdrawal(bank) }, schema: withdrawal },
     async request => {
-      const holder = callerOf(request).facts.publicKey
-      const handed = await bank.issueFinal({ ...request.body, holder })
-      return { order: handed.order, ...handedOutToJson(handed), balance: bank.account(toHex(holder)).balance }
+      const handed = await bank.issueFinal({ ...request.body, holder: holderOf(request) })
+      return { order: handed.order, ...handedOutToJson(handed), balance: bank.account(accountOf(request)).balance }
     },
   )
   server.get(
     '/withdrawals',
     { config: { access: ['user'], isScan: true }, schema: bankSchemas.withdrawals },
     async request => {
-      const orders = await bank.ordersOf(callerOf(request).facts.publicKey)
+      const orders = await bank.ordersOf(holderOf(request))
       return {
         orders: orders.map(({ order, count, publication, entry }) => ({
           order,
@@ -120,7 +120,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   server.post<{ Body: { serials: readonly string[] } }>(
     '/tokens/state',
     { config: { access: ['user'], isScan: true }, schema: bankSchemas.tokenState, bodyLimit: bodyLimits.payment },
-    async request => ({ states: await bank.tokenStates(callerOf(request).facts.publicKey, request.body.serials) }),
+    async request => ({ states: await bank.tokenStates(holderOf(request), request.body.serials) }),
   )
   server.post(
     '/returns',
@@ -131,7 +131,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     },
     async request => {
       const given = returnFromJson(request.body, 'return')
-      if (!isOwn(request, bank) && !bytesEqual(given.tokens[0]!.group.holder, callerOf(request).facts.publicKey))
+      if (!isOwn(request, bank) && !bytesEqual(given.tokens[0]!.group.holder, holderOf(request)))
         throw new MupibError('holder_mismatch', 'only their holder brings tokens back', { field: 'holder' })
       return returnedToJson(bank, await bank.takeBack(given))
     },
