@@ -11,13 +11,12 @@ import { bytesOfHex, toHex } from '../proto/bytes.ts'
 import { certificateToPem } from '../proto/certificates.ts'
 import type { MupibError } from '../proto/errors.ts'
 import { signStatement, statementToJson } from '../proto/statements.ts'
-import { signPayload } from '../proto/token.ts'
 import { signedCall } from './shared/http.ts'
 import { CertificateChecks, certificateToText } from './shared/identity.ts'
-import { groupFromJson, paymentDigest, returnTo, returnToJson, userPaymentToJson } from './shared/payment.ts'
+import { groupFromJson, paymentDigest, returnToJson, userPaymentToJson } from './shared/payment.ts'
 import { readRunFile } from './shared/run-file.ts'
 import { identify, revoke } from './testing/bank.ts'
-import { payWith, userKey, writeHome } from './testing/homes.ts'
+import { payWith, returnWith, userKey, writeHome } from './testing/homes.ts'
 import { mupib, type Result } from './testing/programs.ts'
 
 const program = fileURLToPath(new URL('./mupib.js', import.meta.url))
@@ -184,8 +183,7 @@ describe('bank and auditor', () => {
       fs.writeFileSync(proofFile, proved.output.replace(/"verdictRoot":"../, '"verdictRoot":"00'))
       expect(failure(await run('verify', proofFile, '--genesis', net.genesisFile))).toEqual([1, 'bad_proof'])
 
-      const unsigned = { ...returnTo('bank', Date.now()), tokens: tokens.slice(6) }
-      const back = { ...unsigned, signature: signPayload(paymentDigest(net.ledger.network, unsigned), alice) }
+      const back = returnWith(net.ledger.network, alice, tokens.slice(6))
       const returnFile = path.join(net.dir, 'return.json')
       fs.writeFileSync(returnFile, JSON.stringify(returnToJson(back)))
       expect(json(await run('bank', 'return', returnFile))).toMatchObject({ return: 1, refundedTokens: 3 })

@@ -13,19 +13,19 @@ import {
   statementToJson,
 } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
+import { groupDigest, signToken } from '../../proto/token.ts'
 import { parseEvidence } from '../evidence/evidence-file.ts'
 import { type Inputs, makeEvidence } from '../evidence/make.ts'
 import { verifyEvidence } from '../evidence/verify.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, type Identity } from '../shared/identity.ts'
-import { type PresentedPayment, paymentDigest, returnTo } from '../shared/payment.ts'
+import { type PresentedPayment, paymentDigest } from '../shared/payment.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { admit, decideBlock, identify, openAccount } from '../testing/bank.ts'
 import { forged } from '../testing/evidence.ts'
-import { altered, type PaymentParts, payWith, writeHome } from '../testing/homes.ts'
+import { altered, type PaymentParts, payWith, returnWith, writeHome } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { mupib, type Result } from '../testing/programs.ts'
 import { verifyFile } from '../verify/verify.ts'
@@ -190,8 +190,7 @@ describe('an auditor', () => {
     const user = await newUser(5)
     const { network } = world.net.ledger
     for (const token of user.tokens.slice(0, 4)) {
-      const given = { ...returnTo('bank', Date.now()), tokens: [token] }
-      await world.bank.takeBack({ ...given, signature: signPayload(paymentDigest(network, given), user.key) })
+      await world.bank.takeBack(returnWith(network, user.key, [token]))
     }
     await present(user, user.pay(user.tokens.slice(4)))
     await auditor.queues.flush()

@@ -6,11 +6,10 @@ import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
-import { groupDigest, signPayload, TokenHasher, verifyToken } from '../../proto/token.ts'
-import { paymentDigest, returnTo } from '../shared/payment.ts'
+import { groupDigest, TokenHasher, verifyToken } from '../../proto/token.ts'
 import { actorPrefixes } from '../shared/store-keys.ts'
 import { openAccount } from '../testing/bank.ts'
-import { altered, keepCopy, payWith, restoreCopy, userKey, writeHome } from '../testing/homes.ts'
+import { altered, keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { Bank } from './bank.ts'
 import { openBankHome } from './home.ts'
 
@@ -192,8 +191,7 @@ describe('returns', () => {
     const { tokens } = await bank.issueFinal({ holder: alice.publicKey, count })
     const { network } = net.ledger
     const back = (chosen: readonly LooseToken[], signer = alice) => {
-      const payment = { ...returnTo('bank', Date.now()), tokens: chosen }
-      return { ...payment, signature: signPayload(paymentDigest(network, payment), signer) }
+      return returnWith(network, signer, chosen)
     }
     return { net, bank, tokens, back }
   }

@@ -12,13 +12,11 @@ import { createAmount } from '../../proto/money.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import { signStatement, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { signPayload } from '../../proto/token.ts'
 import { decodeRecordAnswer, encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { Members } from '../shared/members.ts'
-import { paymentDigest, returnTo } from '../shared/payment.ts'
 import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import { decideBlock, identify, openAccount } from '../testing/bank.ts'
-import { payWith, userKey, writeHome } from '../testing/homes.ts'
+import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { Bank, type BankOptions } from './bank.ts'
 import { openBankHome } from './home.ts'
 
@@ -69,8 +67,7 @@ const pay = (key: SigningKey, ...tokens: LooseToken[]) => payWith(net.ledger.net
 const order = (number: number): string => number.toString(16).padStart(32, '0')
 
 function giveBack(key: SigningKey, tokens: readonly LooseToken[]) {
-  const payment = { ...returnTo('bank', Date.now()), tokens }
-  return { ...payment, signature: signPayload(paymentDigest(net.ledger.network, payment), key) }
+  return returnWith(net.ledger.network, key, tokens)
 }
 
 const redeem = (...answers: Uint8Array[]) => bank.redeem(answers, 'operator')

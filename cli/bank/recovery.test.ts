@@ -8,10 +8,8 @@ import { createAmount } from '../../proto/money.ts'
 import { signRecord, unnumbered } from '../../proto/records.ts'
 import { createTestChannel, type TestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { signPayload } from '../../proto/token.ts'
-import { paymentDigest, returnTo } from '../shared/payment.ts'
 import { decideBlock, openAccount } from '../testing/bank.ts'
-import { keepCopy, payWith, restoreCopy, userKey, writeHome } from '../testing/homes.ts'
+import { keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { Bank } from './bank.ts'
 import { openBankHome } from './home.ts'
 
@@ -128,8 +126,7 @@ it('redeems and takes back tokens of the lost store, paid for by who had bought 
   const answer = decideBlock(net.ledger, carol, [payWith(network, carol, tokens.slice(0, 3))])
   expect(await bank.redeem([answer], 'operator')).toMatchObject({ results: [{ amount: 3n }] })
   expect([balance(carol), balance(keyOf('auditor'))]).toEqual([6n, 3n])
-  const payment = { ...returnTo('bank', Date.now()), tokens: tokens.slice(3) }
-  await bank.takeBack({ ...payment, signature: signPayload(paymentDigest(network, payment), carol) })
+  await bank.takeBack(returnWith(network, carol, tokens.slice(3)))
   expect(balance(carol)).toBe(7n)
   expect(await bank.books()).toMatchObject({ check: { holds: true } })
 })
@@ -140,8 +137,7 @@ it('lets money of the lost store buy nothing twice, and keeps refunds', async ()
   const buy = async (holder: typeof dave, count: number) =>
     (await bank.issueFinal({ holder: holder.publicKey, count })).tokens
   const giveBack = (holder: typeof dave, tokens: Awaited<ReturnType<typeof buy>>) => {
-    const payment = { ...returnTo('bank', Date.now()), tokens }
-    return bank.takeBack({ ...payment, signature: signPayload(paymentDigest(net.ledger.network, payment), holder) })
+    return bank.takeBack(returnWith(net.ledger.network, holder, tokens))
   }
   await openAccount(bank, net, 'user', 'dave', 10, dave)
   await openAccount(bank, net, 'user', 'fred', 5, fred)

@@ -6,14 +6,13 @@ import { limits } from '../../proto/limits.ts'
 import { createAmount } from '../../proto/money.ts'
 import { signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { signPayload } from '../../proto/token.ts'
 import type { Identity } from '../shared/identity.ts'
-import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
+import { paymentDigest, returnToJson } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { signRequest } from '../shared/signed-http.ts'
 import { admit, decideBlock, identify } from '../testing/bank.ts'
 import { keyText, order, ServedBank } from '../testing/bank-service.ts'
-import { payWith, userKey } from '../testing/homes.ts'
+import { payWith, returnWith, userKey } from '../testing/homes.ts'
 import { createTrustPolicy, type IssuePolicy, openPolicy } from './policy.ts'
 
 let served: ServedBank
@@ -175,12 +174,11 @@ describe('returns', () => {
     const other = await served.party('user')
     const { tokens } = await served.withdraw(user, 4)
     decideBlock(served.net.ledger, user.key, [payWith(served.net.ledger.network, user.key, [tokens[0]!])])
-    const payment = { ...returnTo('bank', Date.now()), tokens }
-    const signed = { ...payment, signature: signPayload(paymentDigest(served.net.ledger.network, payment), user.key) }
+    const signed = returnWith(served.net.ledger.network, user.key, tokens)
     const body = returnToJson(signed)
     await expect(served.ask(other, 'POST', '/returns', body)).rejects.toMatchObject({ code: 'holder_mismatch' })
     const back = await served.ask<{ tokens: { serial: string; verdict: string }[] }>(user, 'POST', '/returns', body)
-    const digest = paymentDigest(served.net.ledger.network, payment)
+    const digest = paymentDigest(served.net.ledger.network, signed)
     expect(back).toMatchObject({ digest, refundedTokens: 3, balance: '9' })
     expect(back.tokens.map(({ verdict }) => verdict)).toEqual(['10', '11', '11', '11'])
     expect(back.tokens[0]!.serial).toMatch(/^bank-\d+-0$/)

@@ -4,15 +4,13 @@ import { toHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { signPayload } from '../../proto/token.ts'
 import { Bank } from '../bank/bank.ts'
 import { openBankHome } from '../bank/home.ts'
 import { AuditorWorld } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
-import { userKey, writeHome } from '../testing/homes.ts'
+import { returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { toMupibError } from './errors.ts'
 import { LedgerShares } from './ledger-shares.ts'
-import { paymentDigest, returnTo } from './payment.ts'
 
 let net: TestNetwork
 let bank: Bank
@@ -46,8 +44,7 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
     await openAccount(bank, net, 'user', name, 10)
     return asOftenAsPossible(async () => {
       const { tokens } = await bank.issueFinal({ holder: key.publicKey, count: 10 })
-      const payment = { ...returnTo('bank', Date.now()), tokens }
-      await bank.takeBack({ ...payment, signature: signPayload(paymentDigest(net.ledger.network, payment), key) })
+      await bank.takeBack(returnWith(net.ledger.network, key, tokens))
     })
   }
   expect(await greedy('alice')).toEqual(['rate_limited', 9])

@@ -19,9 +19,9 @@ import { digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.t
 import { groupDigest, signPayload, signToken, TokenHasher } from '../../proto/token.ts'
 import type { ClaimOf } from '../evidence/claims.ts'
 import type { Identity } from '../shared/identity.ts'
-import { type HolderPayment, type PresentedPayment, paymentDigest, returnTo } from '../shared/payment.ts'
+import { type HolderPayment, type PresentedPayment, paymentDigest } from '../shared/payment.ts'
 import { decideBlock, identify } from './bank.ts'
-import { type PaymentParts, payWith, userKey } from './homes.ts'
+import { type PaymentParts, payWith, returnWith, userKey } from './homes.ts'
 
 const hourMs = 3_600_000
 
@@ -115,8 +115,7 @@ export class Scene {
   /** Returns tokens to the bank; returns what alice signed for this. */
   giveBack(tokens: readonly LooseToken[]): HolderPayment {
     const { network, bank, ledger, alice } = this
-    const unsigned = { ...returnTo('bank', Date.now()), tokens }
-    const payment = { ...unsigned, signature: signPayload(paymentDigest(network, unsigned), alice.key) }
+    const payment = returnWith(network, alice.key, tokens)
     const { groups, transactions } = layOutTokens([payment])
     const head = ledger.head('return', bank, undefined)
     const heading = { network, signer: bank, number: head.number + 1, previous: head.digest }

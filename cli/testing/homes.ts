@@ -5,13 +5,14 @@ import * as path from 'node:path'
 import { vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { seedOfName, type TestNetwork } from '../../node/testing/client.ts'
+import type { Digest } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { derToPem } from '../../proto/pem.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { signPayload } from '../../proto/token.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { informationDigest } from '../shared/information.ts'
-import { type PresentedPayment, paymentDigest } from '../shared/payment.ts'
+import { type PresentedPayment, paymentDigest, returnTo } from '../shared/payment.ts'
 import { UnpaidStorage } from '../shared/unpaid-storage.ts'
 
 /** Writes the home of a bank or an auditor, with `more` in its config. Returns the folder. */
@@ -57,6 +58,12 @@ export function payWith(
   }
   const information = informationDigest(network, details)
   const unsigned = { auditor, time, information, tokens, details, holder: holder.publicKey }
+  return { ...unsigned, signature: signPayload(paymentDigest(network, unsigned), holder) }
+}
+
+/** Signs tokens back to the bank. */
+export function returnWith(network: Digest, holder: SigningKey, tokens: readonly LooseToken[]) {
+  const unsigned = { ...returnTo('bank', Date.now()), tokens }
   return { ...unsigned, signature: signPayload(paymentDigest(network, unsigned), holder) }
 }
 
