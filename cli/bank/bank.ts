@@ -175,8 +175,10 @@ export class Bank {
       bank = new Bank(context, { client, book, follower }, sequences, options)
       await context.write([context.accounts.putStart(bank.#startedAt)])
       await beginStart(context, recover)
-      await bank.#records.resume(recover)
-      if (recover) await recoverIssued(context, client, bank.#returns)
+      const heads = await bank.#records.resume(recover)
+      if (recover) await recoverIssued(context, client, bank.#returns, heads)
+      // an old copy may lack the answer to a publication, and that it was ever submitted
+      bank.#publishUpTo = Math.max(bank.#publishUpTo, heads.publication.number)
       bank.#records.submitOpen('publication', bank.#publishUpTo)
       bank.#records.submitOpen('return')
       await bank.#issuing.resume()

@@ -6,10 +6,12 @@ import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
 import { decodeRecord, type Publication, type Return, type SignedRecord } from '../../proto/records.ts'
 import type { KeptAnswer } from '../shared/own-record-store.ts'
+import type { Head } from '../shared/sequence.ts'
 import { lostIssueEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { claimLostTokens } from './lost-tokens.ts'
 import type { Returns } from './returns.ts'
+import type { BankSequence } from './store.ts'
 import { createTokenUse } from './token-use.ts'
 
 interface LostRecord<T extends Publication | Return> {
@@ -22,9 +24,10 @@ async function lostRecords<T extends Publication | Return>(
   { records }: Context,
   client: LedgerClient,
   kind: T['kind'],
+  newest: Head,
 ): Promise<LostRecord<T>[]> {
   const lost: LostRecord<T>[] = []
-  let { number, digest } = await client.sequenceHead(kind)
+  let { number, digest } = newest
   while (number > 0 && !records.record(kind, number)) {
     const [bytes, kept] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
     if (!bytes || !kept) throw new MupibError('unreachable', `no validator has ${kind} ${number}`)
@@ -36,11 +39,19 @@ async function lostRecords<T extends Publication | Return>(
   return lost.reverse()
 }
 
-/** Restores lost publications and returns, and finds out who holds the tokens. */
-export async function recoverIssued(context: Context, client: LedgerClient, returns: Returns): Promise<void> {
-  const publications = await lostRecords<Publication>(context, client, 'publication')
+/**
+ * Restores lost publications and returns, and finds out who holds the tokens. `heads` are those from which the sequences
+ * go on. A record that was decided later must stay unknown, or the next one would take its number and its answer.
+ */
+export async function recoverIssued(
+  context: Context,
+  client: LedgerClient,
+  returns: Returns,
+  heads: Readonly<Record<BankSequence, Head>>,
+): Promise<void> {
+  const publications = await lostRecords<Publication>(context, client, 'publication', heads.publication)
   for (const lost of publications) await takeUpPublication(context, lost)
-  const given = await lostRecords<Return>(context, client, 'return')
+  const given = await lostRecords<Return>(context, client, 'return', heads.return)
   for (const { signed, kept } of given) await returns.takeUp(signed, kept)
   await claimLostTokens(context)
   // whatever stays open is filled next, so it must be certain that the lost store has not done so

@@ -96,10 +96,11 @@ export class Redemptions {
 
   /** Returns whether a publication is this bank's, under whichever certificate it was signed. */
   #isOwn(bank: Digest, publication: number): boolean {
-    const use = this.#context.tokens.tokenUse(publication)
-    const { members, name } = this.#context.home
+    const { tokens, records, home } = this.#context
+    // until the ledger has decided ours, its publication with this number may be a thief's or a lost store's
+    const use = records.answer('publication', publication) && tokens.tokenUse(publication)
     // without its row, the certified claim could not be paid, and must not be mistaken for another bank's
-    if (!use && members.ofCertificate(bank)?.name === name)
+    if (!use && home.members.ofCertificate(bank)?.name === home.name)
       throw new MupibError('conflict', `this bank keeps no publication ${publication}, which the ledger has`, {
         hint: 'is its store an old copy?',
       })

@@ -66,15 +66,16 @@ export class OwnRecords<K extends SequenceKind> {
 
   /**
    * Compares the sequences with the ledger. With `recover`, an old copy of a store continues from the ledger's last
-   * record. Throws `store_behind`.
+   * record. Returns the ledger's last records as they were compared. Throws `store_behind`.
    */
-  async resume(recover: boolean): Promise<void> {
+  async resume(recover: boolean): Promise<Record<K, Head>> {
     const kinds = Object.keys(this.#sequences) as K[]
     const heads = await Promise.all(kinds.map(kind => this.#parts.client.sequenceHead(kind)))
     for (const [i, kind] of kinds.entries()) {
       if (recover) await this.#goOnFrom(kind, heads[i]!)
       checkAgainstLedger(this.#sequences[kind], heads[i]!, `${kind} records that were signed here`)
     }
+    return Object.fromEntries(kinds.map((kind, i) => [kind, heads[i]])) as Record<K, Head>
   }
 
   /**

@@ -144,8 +144,8 @@ export const formerBugs: readonly PlantedBug[] = [
     'a recovered bank redeems no tokens that only its lost store had issued',
     change(
       'cli/bank/bank.ts',
-      'if (recover) await recoverIssued(context, client, bank.#returns)',
-      'if (recover && !BUG) await recoverIssued(context, client, bank.#returns)',
+      'if (recover) await recoverIssued(context, client, bank.#returns, heads)',
+      'if (recover && !BUG) await recoverIssued(context, client, bank.#returns, heads)',
     ),
   ),
   bugInLoss(
