@@ -400,8 +400,7 @@ export class Bank {
 
   /** Returns what the bank knows about a holder's tokens. Throws like `tokenStates`. */
   tokenStates(holder: Uint8Array, serials: readonly string[]): Promise<Record<string, TokenKnown>> {
-    const openReturns = () => this.#records.sequence('return').open.map(({ number }) => number)
-    return tokenStates(this.#context, openReturns, holder, serials)
+    return tokenStates(this.#context, this.#returns, holder, serials)
   }
 
   /**

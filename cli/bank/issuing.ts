@@ -183,7 +183,7 @@ export class Issuing {
   /** Refunds the orders of publications that the ledger refused. */
   async refund(numbers: readonly number[], refusal: Refusal, operations: readonly WriteOp[]): Promise<void> {
     await this.#context.books.run(async () => {
-      const { tokens } = this.#context
+      const { tokens, accounts } = this.#context
       const draft = this.#context.draft()
       const time = Date.now()
       for (const number of numbers) {
@@ -192,9 +192,8 @@ export class Issuing {
         for (const share of issued.shares) {
           const account = toHex(share.holder)
           const paid = tokens.order(account, share.order)!
-          draft.mustPost(
-            refundEvent({ reference: `${account}/${share.order}`, time, amount: createAmount(paid.amount) }, account),
-          )
+          const occasion = { reference: `${account}/${share.order}`, time, amount: createAmount(paid.amount) }
+          draft.mustPost(refundEvent(occasion, accounts.heirOf(account)))
           draft.add(...tokens.putOrder({ ...paid, refusal }))
         }
       }

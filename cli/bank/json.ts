@@ -85,7 +85,7 @@ export const reputationToJson = ({ findings, ...rest }: Reputation): Json => ({
 })
 
 /** Formats a return with its verdicts and the holder's new balance. */
-export function returnedToJson(bank: Bank, { number, payload, record, tokens, refunded, holder }: Returned): Json {
+export function returnedToJson(bank: Bank, { number, payload, record, tokens, refunded, balance }: Returned): Json {
   return {
     return: number,
     digest: payload,
@@ -96,7 +96,7 @@ export function returnedToJson(bank: Bank, { number, payload, record, tokens, re
       reason,
     })),
     refundedTokens: refunded,
-    balance: bank.account(toHex(holder)).balance.toString(),
+    balance: balance.toString(),
   }
 }
 

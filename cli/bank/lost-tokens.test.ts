@@ -1,7 +1,7 @@
 // After `bank serve --recover`, whoever got tokens or channels from the lost store pays for them, once.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
@@ -13,10 +13,10 @@ import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { OwnRecords } from '../shared/own-records.ts'
-import { admit, identify, openAccount } from '../testing/bank.ts'
-import { userKey, writeHome } from '../testing/homes.ts'
+import { admit, decideBlock, identify, openAccount } from '../testing/bank.ts'
+import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { dyingAt, kept } from '../testing/party-world.ts'
-import { Bank } from './bank.ts'
+import { Bank, type HandedOut } from './bank.ts'
 import { openBankHome } from './home.ts'
 import { BankStore } from './store.ts'
 
@@ -263,4 +263,114 @@ it('also from escrow that comes back to a replaced key', async () => {
   await buy(key, 24)
   await restart(copy)
   expect([balance(alice), balance(key), await faults()]).toEqual([0n, 0n, []])
+})
+
+describe('with a key that was replaced', () => {
+  const giveBack = ({ tokens }: HandedOut) => bank.takeBack(returnWith(net.ledger.network, alice, tokens))
+
+  /** Alice buys tokens for all her 50, and gets a new key. */
+  async function rekeyed() {
+    await open('alice', 50)
+    const bought = await buy(alice, 50)
+    const next = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
+    await bank.openAccount(next.certificate)
+    return { bought, ...next }
+  }
+
+  it('a refund buys tokens only once', async () => {
+    const { bought, certificate, key } = await rekeyed()
+    const copy = store.snapshot()
+    await giveBack(bought)
+    await bank.openAccount(certificate)
+    await buy(key, 50)
+    await restart(copy)
+    expect([balance(alice), balance(key)]).toEqual([0n, 0n])
+  })
+
+  it('tokens are taken back although only the lost store had its account', async () => {
+    const { bought, certificate, key } = await rekeyed()
+    await restart(createMemoryDatabase())
+    await bank.openAccount(certificate)
+    await bank.deposit(toHex(key.publicKey), createAmount(50n), 'again')
+    await giveBack(bought)
+    expect(balance(key)).toBe(50n)
+  })
+})
+
+it('and hears what became of tokens whose holder the bank has not found', async () => {
+  await open('alice', 1)
+  await buy(alice, 1)
+  await restart(createMemoryDatabase())
+  expect(await bank.tokenStates(alice.publicKey, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unknown' })
+  await expect(bank.tokenStates(alice.publicKey, ['bank-1-1'])).rejects.toMatchObject({ code: 'not_found' })
+})
+
+describe('with a record that is undecided here', () => {
+  const bob = userKey('bob')
+  const spend = (holder: SigningKey, { tokens }: HandedOut): Uint8Array =>
+    decideBlock(net.ledger, holder, [payWith(net.ledger.network, holder, tokens)])
+
+  /** Stops the bank once it has submitted a record, which the validators keep to themselves. Returns the record. */
+  async function heldBack(work: () => Promise<unknown>): Promise<Uint8Array> {
+    let held: Uint8Array | undefined
+    for (const validator of net.validators)
+      validator.script = frame => {
+        if (frame.type === 'submit') held = new Uint8Array(frame.record)
+        return frame.type === 'submit'
+      }
+    work().catch(() => {})
+    await vi.waitUntil(() => held)
+    await bank.close()
+    for (const validator of net.validators) validator.script = undefined
+    return held!
+  }
+
+  it('one that is decided during the recovery does not answer for the next', async () => {
+    await open('alice', 50)
+    await open('bob', 1)
+    const [alices, bobs] = [await buy(alice, 50), await buy(bob, 1)]
+    const copy = store.snapshot()
+    const late = await heldBack(() => bank.takeBack(returnWith(net.ledger.network, bob, bobs.tokens)))
+    const { resume } = OwnRecords.prototype
+    vi.spyOn(OwnRecords.prototype, 'resume').mockImplementationOnce(function (this: never, recover) {
+      return resume.call(this, recover).finally(() => net.ledger.take(late))
+    })
+    await restart(copy)
+    const given = returnWith(net.ledger.network, alice, alices.tokens)
+    await expect(bank.takeBack(given)).rejects.toMatchObject({ code: 'stopped' })
+    await restart(copy)
+    await bank.takeBack(given)
+    expect([balance(alice), balance(bob), await faults()]).toEqual([50n, 1n, []])
+  })
+
+  it('tokens of another publication with its number are not paid from it', async () => {
+    await open('alice', 50)
+    await open('bob', 10)
+    await openAccount(bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))
+    const copy = store.snapshot()
+    const { publication, order } = await bank.issue({ holder: bob.publicKey, count: 10 })
+    const theirs = store.snapshot()
+    await restart(copy, false)
+    await bank.issue({ holder: alice.publicKey, count: 50 })
+    // a thief of the key, or the lost store, gets its own onto the ledger
+    const honest = bank
+    bank = await Bank.open({ home: openBankHome(folder), database: kept(theirs) })
+    await bank.publish()
+    const answer = spend(bob, bank.handOut(publication, { order }))
+    await bank.close()
+    bank = honest
+    await expect(bank.redeem([answer], 'operator')).rejects.toMatchObject({ code: 'conflict' })
+    await restart(copy)
+    expect([balance(alice), (await bank.redeem([answer], 'operator')).balance]).toEqual([50n, 10n])
+  })
+
+  it('its own tokens are, although the copy does not know that it was published', async () => {
+    await open('alice', 5)
+    await openAccount(bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))
+    const { order } = await bank.issue({ holder: alice.publicKey, count: 5 })
+    const copy = store.snapshot()
+    const answer = spend(alice, await bank.issueFinal({ holder: alice.publicKey, count: 5, order }))
+    await restart(copy, false)
+    await vi.waitFor(async () => expect((await bank.redeem([answer], 'operator')).balance).toBe(5n), 5_000)
+  })
 })

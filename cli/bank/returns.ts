@@ -1,10 +1,10 @@
 // Takes unspent tokens back: puts a return on the ledger, and refunds tokens that a certified 11 consumed, in the
 // same write as the ledger's answer.
 import { setImmediate } from 'node:timers/promises'
-import { layOutTokens } from '../../node/ledger/form.ts'
+import { type LooseToken, layOutTokens } from '../../node/ledger/form.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { TurnOfEach } from '../../node/turn.ts'
-import { toHex } from '../../proto/bytes.ts'
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { createAmount } from '../../proto/money.ts'
@@ -28,7 +28,8 @@ export interface Returned {
   readonly tokens: readonly TokenVerdict[]
   /** Number of tokens that the ledger took back. */
   readonly refunded: number
-  readonly holder: Uint8Array
+  /** What the holder's own account has now, in minor units; 0 if only a later key has one. */
+  readonly balance: bigint
 }
 
 type SignedReturn = ReturnType<typeof checkReturn>
@@ -39,6 +40,9 @@ const tokenBytes = 70
 /** Returns whether the ledger took a token back. */
 const isTaken = ({ verdict, use }: TokenVerdict): boolean => verdict === '11' && use === 'consumed'
 
+const tokensIn = ({ groups, payment }: Return): LooseToken[] =>
+  payment.tokens.map(token => ({ ...token, group: groups[token.group]! }))
+
 export class Returns {
   readonly #context: Context
   readonly #records: BankRecords
@@ -47,6 +51,7 @@ export class Returns {
    * can fill the ledger's queue.
    */
   readonly #turns = new TurnOfEach<AccountId>()
+  readonly #taking = new Set<SignedReturn>()
 
   constructor(context: Context, records: BankRecords) {
     this.#context = context
@@ -63,13 +68,26 @@ export class Returns {
     const payment = checkReturn(home.network, home.name, given, ({ bank, publication }) =>
       this.#isOwn(bank, publication),
     )
-    const { holder } = payment
-    const account = toHex(holder)
-    if (!accounts.account(account)) throw noAccountError(account)
+    const account = toHex(payment.holder)
+    if (!accounts.account(accounts.heirOf(account))) throw noAccountError(account)
     const payload = paymentDigest(home.network, payment)
-    const { number, digest, answer } = await this.#turns.run(account, () => this.#decide(payment, payload))
+    this.#taking.add(payment)
+    const deciding = this.#turns.run(account, () => this.#decide(payment, payload))
+    const { number, digest, answer } = await deciding.finally(() => this.#taking.delete(payment))
     const verdicts = verdictsOf(answer.transactionLeaves)
-    return { number, payload, record: digest, tokens: verdicts, refunded: verdicts.filter(isTaken).length, holder }
+    const [refunded, balance] = [verdicts.filter(isTaken).length, accounts.balanceOf(account) ?? 0n]
+    return { number, payload, record: digest, tokens: verdicts, refunded, balance }
+  }
+
+  /** Returns a holder's tokens in undecided returns, also in those that still wait for their turn. */
+  undecided(holder: Uint8Array): LooseToken[] {
+    const { records } = this.#context
+    const stored = this.#records.sequence('return').open.flatMap(({ number }) => records.record('return', number) ?? [])
+    const tokens = [
+      ...stored.flatMap(({ record }) => tokensIn(record)),
+      ...[...this.#taking].flatMap(({ tokens }) => tokens),
+    ]
+    return tokens.filter(({ group }) => bytesEqual(group.holder, holder))
   }
 
   /** Has the ledger decide a return, unless it already has. */
@@ -118,8 +136,9 @@ export class Returns {
   /** Refunds what the ledger took back. */
   async refund(record: Return, { digest, answer }: KeptAnswer, operations: readonly WriteOp[]): Promise<void> {
     await this.#context.books.run(async () => {
-      const { log } = this.#context
-      const holder = toHex(record.user)
+      const { log, accounts, tokens } = this.#context
+      // the holder's debts have moved to its newest key
+      const holder = accounts.heirOf(toHex(record.user))
       const draft = this.#context.draft()
       const time = Date.now()
       let amount = 0n
@@ -132,7 +151,6 @@ export class Returns {
       if (amount > 0n) {
         const [leaf] = answer.transactionLeaves
         const occasion = { reference: decodeTransactionVerdict(leaf!).payload, time, amount: createAmount(amount) }
-        const { accounts, tokens } = this.#context
         if (accounts.account(holder)) draft.mustPost(refundEvent(occasion, holder))
         else {
           // a lost store took them back, and this one does not know the holder yet
@@ -164,10 +182,9 @@ export class Returns {
     await this.#context.write([...operations, ...dropped])
   }
 
-  #payloadOf({ groups, payment }: Return): Digest {
+  #payloadOf(record: Return): Digest {
     const { network, name } = this.#context.home
-    const loose = payment.tokens.map(token => ({ ...token, group: groups[token.group]! }))
-    return paymentDigest(network, { ...returnTo(name, payment.time), tokens: loose })
+    return paymentDigest(network, { ...returnTo(name, record.payment.time), tokens: tokensIn(record) })
   }
 }
 

@@ -3,6 +3,7 @@ import { signPayload } from '../../proto/token.ts'
 import type { Identity } from '../shared/identity.ts'
 import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
 import { ServedBank } from '../testing/bank-service.ts'
+import { returnWith } from '../testing/homes.ts'
 import { BankStore } from './store.ts'
 
 let served: ServedBank
@@ -27,13 +28,14 @@ it('a bank tells a holder what it knows of the own tokens', async () => {
   }
   expect(await ask(alice)).toEqual(['unknown', 'unknown', 'unknown'])
   const { network } = served.net.ledger
-  const unsigned = { ...returnTo('bank', Date.now()), tokens: tokens.slice(0, 2) }
-  const payment = { ...unsigned, signature: signPayload(paymentDigest(network, unsigned), alice.key) }
   served.net.ledger.isHolding = true
-  const returning = served.ask(alice, 'POST', '/returns', returnToJson(payment))
+  // the second waits for the first, and has no record yet
+  const returning = tokens
+    .slice(0, 2)
+    .map(token => served.ask(alice, 'POST', '/returns', returnToJson(returnWith(network, alice.key, [token]))))
   await vi.waitFor(async () => expect(await ask(alice)).toEqual(['queued', 'queued', 'unknown']))
   served.net.ledger.release()
-  await returning
+  await Promise.all(returning)
   expect(await ask(alice)).toEqual(['consumed', 'consumed', 'unknown'])
   await expect(ask(bob)).rejects.toMatchObject({ code: 'holder_mismatch' })
   await expect(ask(alice, ['bank-99-0'])).rejects.toMatchObject({ code: 'not_found' })
