@@ -332,7 +332,7 @@ describe('money', () => {
     await vi.waitFor(() => expect(asked).toHaveBeenCalled())
     asked.mockResolvedValueOnce({ ...reply, startedAt: reply.startedAt + 1 })
     await auditor.outbox.askBanks()
-    const told = vi.spyOn(world.bank, 'booksUpTo')
+    const told = vi.spyOn(world.bank, 'startsAfter')
     late.resolve()
     await asking
     expect(told).not.toHaveBeenCalled()
@@ -358,7 +358,7 @@ describe('money', () => {
     await last(auditor, (await world.buy(auditor, user, user.tokens.slice(0, 2))).digest)
     await auditor.outbox.settled()
     let startedAt = 0
-    const told = vi.spyOn(world.bank, 'booksUpTo').mockResolvedValue(0)
+    const told = vi.spyOn(world.bank, 'startsAfter').mockResolvedValue({ booksUpTo: 0, hasRecovered: true })
     vi.spyOn(world.bank, 'transfer').mockImplementation(async () => ({
       results: [],
       balance: 0n,

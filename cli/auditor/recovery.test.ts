@@ -168,6 +168,31 @@ it('a till brings old transfers again if the bank goes back to a copy from just 
   expect(earned()).toBe(8n)
 })
 
+it('a till brings a recovered bank also a transfer that had waited for hours', async () => {
+  const auditor = await world.auditor(20, 0)
+  const kiosk = await world.till('kiosk')
+  const wallet = await world.wallet('alice', 10)
+  await openAccount(world.bank, world.net, 'vendor', 'kiosk')
+  const earned = (): bigint => world.bank.account(toHex(kiosk.till.home.key.publicKey)).balance
+  await wallet.withdraw(10)
+  await buy(wallet, 10n)
+  await Promise.all([auditor.outbox.settled(), kiosk.stop()])
+  const now = Date.now.bind(Date)
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * 3_600_000)
+  onTestFinished(() => clock.mockRestore())
+  world.address('bank', 'http://127.0.0.1:9')
+  await openAccount(world.bank, world.net, 'auditor', 'auditor', 100, keyOf('auditor'))
+  await world.restartBank(keepCopy)
+  await auditor.outbox.settled()
+  expect(earned()).toBe(8n)
+  await auditor.outbox.close()
+  clock.mockRestore()
+  await world.restartBank(restoreCopy, true)
+  const { till } = await world.till('kiosk')
+  await vi.waitUntil(() => till.store.lossOf('bank') === world.bank.startedAt, 20_000)
+  expect(earned()).toBe(8n)
+})
+
 it('a recovered auditor repeats the transfers of its lost store if the bank loses them, too', async () => {
   const { kiosk } = await paidAfterCopy()
   await kiosk.stop()

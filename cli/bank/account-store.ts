@@ -134,6 +134,14 @@ function decodeTransfer(auditor: AccountId, bytes: Uint8Array): KeptTransfer {
   return kept
 }
 
+/** What a bank may have lost at some of its starts. */
+export interface Starts {
+  /** The earliest time at which the books ended, in milliseconds since 1970. An old copy lacks all later entries. */
+  readonly booksUpTo: number
+  /** Whether one of them was a recovery, so that the store is known to be old. */
+  readonly hasRecovered: boolean
+}
+
 /** Rows of the books. Reads are synchronous; changes are returned as operations, so that an event is one write. */
 export class AccountStore implements BooksView {
   readonly #database: Database
@@ -249,19 +257,28 @@ export class AccountStore implements BooksView {
   }
 
   /** Stores that the bank started, and the time of the last entry in its books. */
-  putStart(startedAt: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.bankStarted, startedAt), this.entry(this.lastEntry())?.time ?? 0)
+  putStart(startedAt: number, isRecovery: boolean): WriteOp {
+    const booksUpTo = this.entry(this.lastEntry())?.time ?? 0
+    return put(
+      actorKey(actorPrefixes.bankStarted, startedAt),
+      new Writer(9)
+        .u64(booksUpTo)
+        .u8(isRecovery ? 1 : 0)
+        .finish(),
+    )
   }
 
-  /**
-   * Returns the earliest time at which the books ended at any start after `time`. An old copy of the store lacks all
-   * later entries.
-   */
-  async booksUpTo(time: number): Promise<number> {
+  /** Sums up the starts after a time, in milliseconds since 1970. */
+  async startsAfter(time: number): Promise<Starts> {
     const range = { ...actorRange(actorPrefixes.bankStarted), gte: actorKey(actorPrefixes.bankStarted, time + 1) }
     let earliest = Number.POSITIVE_INFINITY
-    for await (const [, row] of this.#database.iterate(range)) earliest = Math.min(earliest, new Reader(row).u64())
-    return Number.isFinite(earliest) ? earliest : 0
+    let hasRecovered = false
+    for await (const [, row] of this.#database.iterate(range)) {
+      earliest = Math.min(earliest, new Reader(row).u64())
+      // rows of earlier versions end before this byte
+      hasRecovered ||= row[8] === 1
+    }
+    return { booksUpTo: Number.isFinite(earliest) ? earliest : 0, hasRecovered }
   }
 
   redemption(record: Digest): Redemption | undefined {

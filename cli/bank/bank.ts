@@ -24,7 +24,7 @@ import type { PartyLog } from '../shared/party-log.ts'
 import type { GivenBack } from '../shared/payment.ts'
 import { nextInSequence, type OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
-import { type Account, referenceBytesMax } from './account-store.ts'
+import { type Account, referenceBytesMax, type Starts } from './account-store.ts'
 import { type AccountId, depositEvent } from './accounts.ts'
 import type { OpeningRequest } from './channel-rules.ts'
 import { Channels } from './channels.ts'
@@ -173,7 +173,7 @@ export class Bank {
       follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences(bankSequences)
       bank = new Bank(context, { client, book, follower }, sequences, options)
-      await context.write([context.accounts.putStart(bank.#startedAt)])
+      await context.write([context.accounts.putStart(bank.#startedAt, recover)])
       await beginStart(context, recover)
       const heads = await bank.#records.resume(recover)
       if (recover) await recoverIssued(context, client, bank.#returns, heads)
@@ -363,12 +363,9 @@ export class Bank {
     return { ...(await payTransfers(this.#context, transfers, by)), startedAt: this.#startedAt }
   }
 
-  /**
-   * Returns the time of the last entry that the books certainly had at every start after `time`. In milliseconds
-   * since 1970.
-   */
-  booksUpTo(time: number): Promise<number> {
-    return this.#context.accounts.booksUpTo(time)
+  /** Sums up the starts after a time, in milliseconds since 1970. */
+  startsAfter(time: number): Promise<Starts> {
+    return this.#context.accounts.startsAfter(time)
   }
 
   /** Returns transfers that were carried out for an auditor. See `transfersOf`. */

@@ -159,9 +159,13 @@ export const bankSchemas = {
       body: object({ transfers: list(statement, batchMax) }),
     },
   ),
-  starts: route('up to when the books went at every start after a time', object({ booksUpTo: count }), {
-    querystring: object({ after: { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } }),
-  }),
+  starts: route(
+    'up to when the books went at every start after a time, and whether one was a recovery',
+    object({ booksUpTo: count, hasRecovered: { type: 'boolean' } }),
+    {
+      querystring: object({ after: { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } }),
+    },
+  ),
   transfers: route(
     'own transfers that were carried out, as they were signed, by payment: those after one, or only the newest that were signed before a time',
     object({ transfers: list(statement) }),

@@ -154,7 +154,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   server.get<{ Querystring: { after: string } }>(
     '/starts',
     { config: { access: ['auditor', 'vendor'] }, schema: bankSchemas.starts },
-    async ({ query }) => ({ booksUpTo: await bank.booksUpTo(Number(query.after)) }),
+    ({ query }) => bank.startsAfter(Number(query.after)),
   )
   server.get<{ Querystring: { after?: string; newestBefore?: string } }>(
     '/transfers',

@@ -36,7 +36,7 @@ export const actorPrefixes = {
   searched: 0x3b, // public key (32) → up to which lost publication every token was tried for this holder
   heir: 0x90, // public key (32) → the key of the account that has replaced it
   misconduct: 0x3c, // public key (32), kind (8), channel digest (32) → when the bank learnt about a client's misconduct
-  bankStarted: 0x39, // time (8) at which the bank was started → time of the last entry in its books then
+  bankStarted: 0x39, // time (8) at which the bank was started → time of the last entry in its books then, whether it recovered
   channelNews: 0x3d, // public key (32), height (8), place in the block (8), channel digest (32) → the state that a party's channel reached there
   channelUnbacked: 0x3e, // channel digest (32) → nothing; a channel of a lost store for whose escrow the books lack the client's money
   channelsRecovered: 0x3f, // nothing → nothing; the store was an old copy once, and takes over channels of the lost one
