@@ -25,8 +25,8 @@ import type { OpenRedemption, Settlement } from './money-store.ts'
 import type { Sender } from './settling.ts'
 import { type Done, retry, Workers } from './worker.ts'
 
-/** Transfers in one request. */
-const transfersMax = 256
+/** Transfers or redemptions in one request. */
+const ordersMax = 256
 /** Characters of answers in one request; less than a server accepts as a body. */
 const answersCharsMax = 6 * 1024 * 1024
 
@@ -84,7 +84,7 @@ export class Outbox implements Sender {
       open: transfers,
       signal,
       bankOf: ({ transfer }) => transfer!.statement.bank,
-      send: (bank, items, done) => sendParts(partsOf([...items], transfersMax), part => this.#pay(bank, part, done)),
+      send: (bank, items, done) => sendParts(partsOf([...items], ordersMax), part => this.#pay(bank, part, done)),
       onFailure: failed('transfers_failed'),
     })
     this.#redemptions = new Workers({
@@ -215,7 +215,7 @@ export class Outbox implements Sender {
     for (const [number, redemption] of items) {
       const { user, number: block } = redemption
       const answer = toHex(encodeRecordAnswer(this.#context.store.blockAnswer(user, block)!.answer))
-      if (chars + answer.length > answersCharsMax) {
+      if (part.length === ordersMax || chars + answer.length > answersCharsMax) {
         yield part
         part = []
         chars = 0
