@@ -42,17 +42,15 @@ export function factsOf(payment: PresentedPayment, members: Members): PaymentFac
   const { tokens, details } = payment
   const groups: string[] = []
   let payBy = Number.MAX_SAFE_INTEGER
-  let mustWait = false
   let last: unknown
   for (const { group } of tokens) {
     // the tokens of a payment mostly share their group, so build its name once
     if (group === last) continue
     last = group
     payBy = Math.min(payBy, group.payBy)
-    mustWait ||= !members.isValid(group.bank, Date.now())
     const name = `${group.bank}/${group.publication}/${group.value}/${group.issuedAt}/${group.payBy}/${group.expiry}`
     if (!groups.includes(name)) groups.push(name)
   }
   const worth = worthOf(payment, members) ?? noWorth
-  return { tokens: tokens.length, worth, groups, deadline: details.deadline, payBy, mustWait }
+  return { tokens: tokens.length, worth, groups, deadline: details.deadline, payBy }
 }

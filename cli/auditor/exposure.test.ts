@@ -86,6 +86,18 @@ describe('a bank that was admitted after genesis', () => {
     expect(bankRiskJson(auditor)).toContainEqual({ bank: 'gold', atRisk: 0n, limit: 1_000_000n })
   })
 
+  it('does not let a user cost the limit again with each block, one token at a time', async () => {
+    const auditor = await open({ banks: { gold: '1000000' } })
+    const user = await world.user(1)
+    const answers: string[] = []
+    for (let round = 0; round < 3; round++) {
+      answers.push((await payGold(auditor, user, 1)).said)
+      await auditor.flush(user.key)
+    }
+    expect(answers).toEqual(['approved', 'approved', 'pending'])
+    expect((await world.buy(auditor, user, user.tokens)).said).toBe('approved')
+  })
+
   it('costs no more than its limit, though it signs tokens that it never publishes', async () => {
     const limits = { user: '1000', banks: { gold: '500' } }
     let auditor = await open(limits)
@@ -112,8 +124,16 @@ describe('a bank that was admitted after genesis', () => {
     const user = await world.user(1)
     const { atRisk } = auditor.banks.of('gold')
     expect((await payGold(auditor, user, 4, keyOf('gold'))).said).toBe('approved')
+    const other = await world.user(100)
+    world.net.ledger.isHolding = true
+    expect((await world.buy(auditor, other, other.tokens)).said).toBe('pending')
+    const held = await payGold(auditor, other, 4, keyOf('gold'))
+    const heading = { network: auditor.home.network, signer: gold, number: 1, previous: gold }
+    auditor.home.members.apply({ kind: 'revocation', ...heading, certificate: gold, reason: 'stolen' })
+    world.net.ledger.release()
+    // it came before the revocation, but had not been approved yet
+    expect((await auditor.authorization(held.digest))!.statement).toMatchObject({ reason: 'invalid_tokens' })
     revoke(world.net, gold)
-    await vi.waitFor(() => expect(auditor.home.members.isDead(gold)).toBe(true))
     await auditor.flush(user.key)
     const before = balance(auditor.home.key.publicKey)
     const stolen = await payGold(auditor, user, 4, keyOf('gold'))

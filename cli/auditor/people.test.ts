@@ -75,6 +75,14 @@ it('a new key answers for the keys that it replaces', async () => {
   expect([first, second].map(({ key }) => trustJson(again, key))).toEqual(before)
 })
 
+it('a new key gets no credit while the old one has some', async () => {
+  const auditor = await open()
+  const first = await world.user(9)
+  const second = await withNewKey(first.identity.certificate.name, [first])
+  expect((await world.buy(auditor, first, first.tokens.map(altered))).said).toBe('approved')
+  expect((await world.buy(auditor, second, second.tokens)).said).toBe('pending')
+})
+
 it('whoever was blocked stays blocked with a new key, at every auditor', async () => {
   const auditor = await open()
   const first = await world.user(10)

@@ -16,6 +16,7 @@ import { checkAgainstLedger } from '../shared/sequence.ts'
 import { timerMsUntil } from '../shared/timers.ts'
 import type { Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
+import { type Debtor, mustWait } from './credit.ts'
 import { type BankExposure, noWorth } from './exposure.ts'
 import type { Findings } from './findings.ts'
 import { recoverBlock } from './recovery.ts'
@@ -171,18 +172,28 @@ export class Queues {
       })
   }
 
-  #keepUser({ name, terms, state, lastSequence }: User, last = state.last, lastPending = false): Change {
-    return { operations: [this.#context.store.putUser(name, { terms, last, lastSequence, lastPending })] }
+  #keepUser({ name, terms, state, lastSequence }: User, last = state.last): Change {
+    return { operations: [this.#context.store.putUser(name, { terms, last, lastSequence })] }
   }
 
   /** Updates the user's state and returns the effects for the caller to perform. */
   #apply(user: User, event: UserEvent<TakenPayment>): readonly Effect<TakenPayment>[] {
     const { banks } = this.#parts
     const { worth } = user.state
-    const { state, effects } = step(user.state, event, bank => banks.roomFor(bank, worth))
+    const { state, effects } = step(user.state, event, {
+      roomFor: bank => banks.roomFor(bank, worth),
+      mustWait: ({ payment }) => mustWait(payment, this.#debtor(user), this.#context.home.members, Date.now()),
+    })
     banks.replace(worth, state.worth)
     user.state = state
     return effects
+  }
+
+  #debtor({ name, state }: User): Debtor {
+    const { book } = this.#parts
+    const earlier = book.people.replacedBy(name).map(key => this.#users.get(key)?.state)
+    const hasEarlierRisk = earlier.some(other => other && (other.worth.size > 0 || other.awaitsTrust))
+    return { gamma: book.trustState(name).gamma, limit: state.limit.amount, hasEarlierRisk }
   }
 
   #step(user: User, event: UserEvent<TakenPayment>): void {
@@ -232,7 +243,7 @@ export class Queues {
         }
       }
       case 'advance':
-        return this.#keepUser(user, effect.last, effect.block.pending)
+        return this.#keepUser(user, effect.last)
       case 'discard':
         return { operations: [store.dropBlock(user.name, effect.block.number)] }
       case 'full':

@@ -147,7 +147,6 @@ export async function recoverBlock(
         terms,
         last: { number, digest },
         lastSequence: verdict.user!.sequence,
-        lastPending: record.pending,
       }),
       store.dropLostBlock(lost),
       ...changes.flatMap(({ operations }) => operations),

@@ -6,6 +6,7 @@ import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { limitAt, totalOf } from './exposure.ts'
 import {
   type Answer,
+  type Credit,
   createUserState,
   type Effect,
   heldMax,
@@ -28,7 +29,6 @@ interface Parts {
   /** Worth of each token. */
   readonly value?: bigint
   readonly bank?: string
-  readonly mustWait?: boolean
 }
 
 const start = (blockSize = 10, shareBp?: number): State =>
@@ -39,9 +39,9 @@ const start = (blockSize = 10, shareBp?: number): State =>
     shareBp === undefined ? undefined : { shareBp },
   )
 const present = (digest: string, tokens: number, now = 0, parts: Parts = {}): Event => {
-  const { deadline = far, payBy = far, groups = ['1'], value = 1n, bank = 'bank', mustWait = false } = parts
+  const { deadline = far, payBy = far, groups = ['1'], value = 1n, bank = 'bank' } = parts
   const worth = new Map([[bank, BigInt(tokens) * value]])
-  return { type: 'present', digest, facts: { tokens, worth, groups, deadline, payBy, mustWait }, payment: digest, now }
+  return { type: 'present', digest, facts: { tokens, worth, groups, deadline, payBy }, payment: digest, now }
 }
 
 /** Returns verdicts on the open block: all valid, except for the payments named. */
@@ -74,13 +74,15 @@ const decide = (state: State, invalid: readonly string[] = [], now = 0): Event =
 })
 const trust = (blockSize = 10, now = 0): Event => ({ type: 'trust', blockSize, now })
 
+const credit: Credit<string> = { roomFor: () => 1n << 60n, mustWait: payment => payment === 'doubtful' }
+
 /** Runs events, or functions that create an event from the state. Returns the state and the answers by payment. */
 function run(state: State, ...events: (Event | ((state: State) => Event))[]) {
   const answers: Record<string, Answer[]> = {}
   const effects: Effect<string>[] = []
   let current = state
   for (const event of events) {
-    const done = step(current, typeof event === 'function' ? event(current) : event)
+    const done = step(current, typeof event === 'function' ? event(current) : event, credit)
     current = done.state
     effects.push(...done.effects)
     for (const effect of done.effects)
@@ -123,14 +125,20 @@ describe('the queue', () => {
     expect(effects.filter(({ type }) => type === 'keep')).toHaveLength(3)
   })
 
-  it('Q14: lets a payment with tokens of a dead certificate wait for its verdict, however small it is', () => {
-    const { state, last } = run(start(), present('a', 1), present('b', 1, 0, { mustWait: true }), present('c', 1))
-    expect(['a', 'b', 'c'].map(last)).toEqual([
+  it('Q14: lets a payment that gets no credit wait for its verdict, however small it is', () => {
+    const { state, last } = run(start(), present('a', 1), present('doubtful', 1), present('c', 1))
+    expect(['a', 'doubtful', 'c'].map(last)).toEqual([
       { answer: 'approved' },
       { answer: 'pending', block: 1 },
       { answer: 'pending' },
     ])
-    expect(names(state.block!.payments)).toEqual(['a', 'b'])
+    expect(names(state.block!.payments)).toEqual(['a', 'doubtful'])
+  })
+
+  it('Q4: holds every payment between a verdict and the W that follows from it', () => {
+    const flushed = run(start(), present('a', 9), { type: 'flush', now: 0 }, state => decide(state, ['a']))
+    const { answers } = run(flushed.state, present('b', 9), trust(1))
+    expect(answers.b).toEqual([{ answer: 'pending' }, { answer: 'pending', block: 2 }])
   })
 
   it('Q1: a single payment of W tokens or more is a block of its own', () => {
@@ -285,9 +293,9 @@ describe('money', () => {
 
   it('Q12: rejects tokens of a bank that has no room left, held ones too', () => {
     const gold = { bank: 'gold' }
-    const room = (bank: string): bigint => (bank === 'gold' ? 4n : 100n)
+    const roomFor = (bank: string): bigint => (bank === 'gold' ? 4n : 100n)
     const told = (state: State, event: Event) => {
-      const after = step(state, event, room)
+      const after = step(state, event, { ...credit, roomFor })
       return {
         state: after.state,
         answers: after.effects.flatMap(each => (each.type === 'answer' ? [each.answer] : [])),
@@ -341,10 +349,6 @@ describe('a flush', () => {
     const after = run(more.state, trust())
     expect(after.last('c')).toEqual({ answer: 'pending', block: 2 })
     expect(after.state.block).toMatchObject({ pending: true, number: 2 })
-  })
-
-  it('Q6: holds nobody below W either while W is to be known', () => {
-    expect(run(start(), present('a', 3), flush, decide, present('b', 9)).last('b')).toEqual({ answer: 'approved' })
   })
 
   it('Q6: waits for what is awaited, and goes through to the end', () => {
@@ -513,7 +517,7 @@ describe('in any history', () => {
         play(
           history,
           (event, before, _after, effects) => {
-            if (event.type !== 'present' || before.awaitsTrust?.pending || before.block?.pending) return
+            if (event.type !== 'present' || before.awaitsTrust || before.block?.pending) return
             const exposed = before.queuedTokens + (before.block?.tokens ?? 0) + event.facts.tokens
             if (before.held.length > 0 || exposed >= before.blockSize) return
             const [told] = effects.filter(effect => effect.type === 'answer')

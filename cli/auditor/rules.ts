@@ -7,7 +7,7 @@
 // Q3 Upon a payment that would close a block while another block is in flight, or that does not fit into the same
 //    record as the queue: hold it as well.
 // Q4 Upon the verdict: approve the pending payment if all its tokens were consumed, else decline it; nothing else
-//    decides it. The block counts as in flight until W after it is known.
+//    decides it. Until W after the block is known, hold every payment.
 // Q5 Upon that W: check the held payments again, in order, and decline or place each as in Q1 to Q3.
 // Q6 Upon a flush: close a block with nothing pending. If a block is in flight or payments are held, do so once that
 //    is over.
@@ -19,8 +19,7 @@
 // Q11 With early checking: flush a queue that reaches its share of W.
 // Q12 Upon a payment with tokens of a bank that has reached its limit: decline it.
 // Q13 Upon a payment that a lost store had approved: queue it, whatever W is.
-// Q14 A payment with tokens under a bank's revoked or expired certificate waits for its verdict, whatever is at risk.
-//     Whoever stole the key can still sign tokens, and nobody would answer for them.
+// Q14 A payment that gets no credit (credit.ts) waits for its verdict, whatever is at risk.
 //
 // Persist all effects of a step in one write before any answer or block leaves.
 import { assert } from '../../proto/errors.ts'
@@ -65,8 +64,6 @@ export interface PaymentFacts {
   readonly deadline: number
   /** The earliest payBy of its tokens. */
   readonly payBy: number
-  /** True if it may not be approved before its verdict (Q14). */
-  readonly mustWait: boolean
 }
 
 /** A payment that no block has decided yet. */
@@ -106,8 +103,8 @@ export interface UserState<P> {
   readonly limit: UserLimit
   readonly held: readonly OpenPayment<P>[]
   readonly block: OpenBlock<P> | undefined
-  /** Set if the last block's verdict is known, but not W after it; `pending` as in that block. */
-  readonly awaitsTrust: { readonly pending: boolean } | undefined
+  /** Set if the last block's verdict is known, but not W after it. */
+  readonly awaitsTrust: boolean
   readonly nextSequence: number
   /** True from the request of a flush until it is complete. */
   readonly isFlushing: boolean
@@ -149,7 +146,7 @@ export type Effect<P> =
   | { readonly type: 'settle'; readonly payment: OpenPayment<P> }
   | { readonly type: 'submit'; readonly block: OpenBlock<P> }
   /** The block is now the newest decided one. */
-  | { readonly type: 'advance'; readonly block: OpenBlock<P>; readonly last: Head }
+  | { readonly type: 'advance'; readonly last: Head }
   /** The ledger refused the block, so its number is free. */
   | { readonly type: 'discard'; readonly block: OpenBlock<P> }
   /** Too many payments are held. Nothing was accepted, and the vendor may try again. */
@@ -163,10 +160,15 @@ export interface Step<P> {
   readonly effects: readonly Effect<P>[]
 }
 
-/** Returns the most that the user's queue and block may be worth in tokens of a bank. */
-export type BankRoom = (bank: string) => bigint
+/** What depends on more than this queue. Asked at each step, since it can change while a payment is held. */
+export interface Credit<P> {
+  /** Returns the most that the user's queue and block may be worth in tokens of a bank (Q12). */
+  roomFor(bank: string): bigint
+  /** Returns whether a payment may not be approved before its verdict (Q14). */
+  mustWait(payment: P): boolean
+}
 
-const noBankLimit: BankRoom = () => limits.amount
+const unlimited: Credit<unknown> = { roomFor: () => limits.amount, mustWait: () => false }
 
 export function createUserState<P>(
   last: Head,
@@ -183,7 +185,7 @@ export function createUserState<P>(
     limit,
     held: [],
     block: undefined,
-    awaitsTrust: undefined,
+    awaitsTrust: false,
     nextSequence: 0,
     isFlushing: false,
     refusal: undefined,
@@ -205,37 +207,36 @@ function timeRefusal({ deadline, payBy }: PaymentFacts, now: number): RefusalRea
   return now > payBy ? 'pay_by_passed' : undefined
 }
 
-export function step<P>(state: UserState<P>, event: UserEvent<P>, room: BankRoom = noBankLimit): Step<P> {
+export function step<P>(state: UserState<P>, event: UserEvent<P>, credit: Credit<P> = unlimited): Step<P> {
   switch (event.type) {
     case 'present':
-      return present(state, event, room)
+      return present(state, event, credit)
     case 'restore':
       return restore(state, event)
     case 'decided':
       return decided(state, event)
     case 'trust':
-      return trust(state, event, room)
+      return trust(state, event, credit)
     case 'refused':
       return refused(state, event)
     case 'flush': {
       const flushing = { ...state, isFlushing: true, refusal: undefined }
-      return awaited(state) ? { state: flushing, effects: [] } : drain(flushing, event.now, room)
+      return isAwaiting(state) ? { state: flushing, effects: [] } : drain(flushing, event.now, credit)
     }
   }
 }
 
-/** Returns the block after which W is not known yet. */
-const awaited = <P>({ block, awaitsTrust }: UserState<P>): { readonly pending: boolean } | undefined =>
-  block ?? awaitsTrust
+/** Returns whether there is a block after which W is not known yet. */
+const isAwaiting = <P>({ block, awaitsTrust }: UserState<P>): boolean => block !== undefined || awaitsTrust
 
-function present<P>(state: UserState<P>, event: NewPayment<P>, room: BankRoom): Step<P> {
+function present<P>(state: UserState<P>, event: NewPayment<P>, credit: Credit<P>): Step<P> {
   const { digest, facts, payment, now } = event
-  const reason = refusalOf(state, facts, now, room)
+  const reason = refusalOf(state, facts, now, credit)
   if (reason) return { state, effects: [{ type: 'answer', digest, answer: { answer: 'declined', reason } }] }
   const open: OpenPayment<P> = { sequence: state.nextSequence, digest, facts, payment }
   const numbered = { ...state, nextSequence: state.nextSequence + 1 }
   const keep: Effect<P> = { type: 'keep', payment: open }
-  const placed = state.held.length > 0 ? undefined : place(numbered, open)
+  const placed = state.held.length > 0 ? undefined : place(numbered, open, credit)
   if (placed) return sendDue(placed.state, [keep, ...placed.effects])
   if (state.held.length >= heldMax) return { state, effects: [{ type: 'full' }] }
   const held = { ...numbered, held: [...state.held, open] }
@@ -264,11 +265,12 @@ function refusalOf<P>(
   state: UserState<P>,
   facts: PaymentFacts,
   now: number,
-  room: BankRoom,
+  credit: Credit<P>,
 ): RefusalReason | undefined {
   const reason = timeRefusal(facts, now) ?? trustRefusal(state)
   if (reason) return reason
-  for (const [bank, amount] of facts.worth) if ((state.worth.get(bank) ?? 0n) + amount > room(bank)) return 'bank_limit'
+  for (const [bank, amount] of facts.worth)
+    if ((state.worth.get(bank) ?? 0n) + amount > credit.roomFor(bank)) return 'bank_limit'
   return undefined
 }
 
@@ -292,17 +294,16 @@ function fitting(payments: readonly OpenPayment<unknown>[]): number {
 const fitsRecord = <P>({ queue }: UserState<P>, open: OpenPayment<P>): boolean =>
   fitting([...queue, open]) > queue.length
 
-/** Queues a payment or closes a block with it (Q1). Returns undefined if it has to be held (Q2, Q3). */
-function place<P>(state: UserState<P>, open: OpenPayment<P>): Step<P> | undefined {
-  const before = awaited(state)
-  if (before?.pending) return undefined
+/** Queues a payment or closes a block with it (Q1). Returns undefined if it has to be held (Q2 to Q4). */
+function place<P>(state: UserState<P>, open: OpenPayment<P>, credit: Credit<P>): Step<P> | undefined {
+  if (state.awaitsTrust || state.block?.pending) return undefined
   const inFlight = state.block?.tokens ?? 0
   const isFull = isTooMuch(state, inFlight + state.queuedTokens, state.worth) || !fitsRecord(state, open)
   if (state.queue.length > 0 && isFull) return undefined
   const queue = [...state.queue, open]
   const queuedTokens = state.queuedTokens + open.facts.tokens
   const placed = { ...state, queue, queuedTokens, worth: sumWorth([state.worth, open.facts.worth]) }
-  if (!open.facts.mustWait && !isTooMuch(state, inFlight + queuedTokens, placed.worth))
+  if (!credit.mustWait(open.payment) && !isTooMuch(state, inFlight + queuedTokens, placed.worth))
     return {
       state: placed,
       effects: [
@@ -310,14 +311,14 @@ function place<P>(state: UserState<P>, open: OpenPayment<P>): Step<P> | undefine
         { type: 'settle', payment: open },
       ],
     }
-  if (before) return undefined
+  if (state.block) return undefined
   const closed = close(placed, true)
   const answer: Answer = { answer: 'pending', block: closed.state.block!.number }
   return { state: closed.state, effects: [{ type: 'answer', digest: open.digest, answer }, ...closed.effects] }
 }
 
 function close<P>(state: UserState<P>, pending: boolean): Step<P> {
-  assert(awaited(state) === undefined, 'one block of a user at a time')
+  assert(!isAwaiting(state), 'one block of a user at a time')
   const { last, queue, queuedTokens } = state
   // after a refusal (Q7), the queue may be more than one record holds
   const payments = queue.slice(0, fitting(queue))
@@ -331,7 +332,7 @@ function close<P>(state: UserState<P>, pending: boolean): Step<P> {
 
 /** Closes a block of what is queued, with nothing pending, if it is time to. */
 function sendDue<P>(state: UserState<P>, effects: readonly Effect<P>[]): Step<P> {
-  if (awaited(state)) return { state, effects }
+  if (isAwaiting(state)) return { state, effects }
   if (state.queue.length === 0) return { state: state.isFlushing ? { ...state, isFlushing: false } : state, effects }
   if (!isDue(state)) return { state, effects }
   const closed = close(state, false)
@@ -349,7 +350,7 @@ function decided<P>(state: UserState<P>, { digest, transactions }: UserEvent<P> 
   const { block } = state
   assert(block !== undefined && transactions.length === block.payments.length, 'a verdict on the open block')
   const last: Head = { number: block.number, digest }
-  const effects: Effect<P>[] = [{ type: 'advance', block, last }]
+  const effects: Effect<P>[] = [{ type: 'advance', last }]
   for (const payment of block.payments) effects.push({ type: 'drop', payment })
   if (block.pending) {
     const payment = block.payments.at(-1)!
@@ -358,7 +359,7 @@ function decided<P>(state: UserState<P>, { digest, transactions }: UserEvent<P> 
     if (answer.answer === 'approved') effects.push({ type: 'settle', payment })
   }
   const worth = worthOfAll(state.queue)
-  return { state: { ...state, last, worth, block: undefined, awaitsTrust: { pending: block.pending } }, effects }
+  return { state: { ...state, last, worth, block: undefined, awaitsTrust: true }, effects }
 }
 
 /** Q4. */
@@ -368,13 +369,17 @@ export function pendingAnswer({ tokens }: TransactionVerdict, block: number): An
   return { answer: 'declined', reason: isOwnFault ? 'invalid_tokens' : 'block_invalid', block }
 }
 
-function trust<P>(state: UserState<P>, { blockSize, now }: UserEvent<P> & { type: 'trust' }, room: BankRoom): Step<P> {
-  const trusted = { ...state, blockSize, awaitsTrust: undefined }
+function trust<P>(
+  state: UserState<P>,
+  { blockSize, now }: UserEvent<P> & { type: 'trust' },
+  credit: Credit<P>,
+): Step<P> {
+  const trusted = { ...state, blockSize, awaitsTrust: false }
   if (blockSize === 0) {
     const rejected = rejectHeld(trusted)
     return state.refusal ? rejected : sendDue(rejected.state, rejected.effects)
   }
-  return state.block || state.refusal ? { state: trusted, effects: [] } : drain(trusted, now, room)
+  return state.block || state.refusal ? { state: trusted, effects: [] } : drain(trusted, now, credit)
 }
 
 /** Q8: W never rises from 0. */
@@ -389,19 +394,19 @@ const rejection = <P>(open: OpenPayment<P>, reason: RefusalReason): Effect<P>[] 
 ]
 
 /** Q5, then whatever is due. */
-function drain<P>(state: UserState<P>, now: number, room: BankRoom): Step<P> {
+function drain<P>(state: UserState<P>, now: number, credit: Credit<P>): Step<P> {
   const effects: Effect<P>[] = []
   let current = state
   while (current.held.length > 0) {
     const [first, ...rest] = current.held
     const open = first!
-    const reason = refusalOf(current, open.facts, now, room)
+    const reason = refusalOf(current, open.facts, now, credit)
     if (reason) {
       effects.push(...rejection(open, reason))
       current = { ...current, held: rest }
       continue
     }
-    const placed = place({ ...current, held: rest }, open)
+    const placed = place({ ...current, held: rest }, open, credit)
     if (!placed) break
     current = placed.state
     effects.push(...placed.effects)

@@ -33,8 +33,6 @@ export interface KeptUser {
   readonly last: Head
   /** Position of this auditor's last block among the user's blocks of all auditors; 0 if there is none. */
   readonly lastSequence: number
-  /** True if the last payment of this auditor's last block was pending. */
-  readonly lastPending: boolean
 }
 
 interface Recovery {
@@ -84,18 +82,17 @@ export class AuditorStore {
     const row = this.database.get(actorKey(actorPrefixes.user, user))
     if (!row) return undefined
     const reader = new Reader(row)
-    const kept = {
-      last: { number: reader.u64(), digest: reader.digest() },
-      lastSequence: reader.u64(),
-      lastPending: reader.boolean(),
-      terms: readTerms(reader),
-    }
+    const last = { number: reader.u64(), digest: reader.digest() }
+    const lastSequence = reader.u64()
+    // a flag of earlier versions, whose stores stay readable
+    reader.boolean()
+    const terms = readTerms(reader)
     reader.end()
-    return kept
+    return { last, lastSequence, terms }
   }
 
-  putUser(user: string, { last, lastSequence, lastPending, terms }: KeptUser): WriteOp {
-    const writer = new Writer(64).u64(last.number).digest(last.digest).u64(lastSequence).boolean(lastPending)
+  putUser(user: string, { last, lastSequence, terms }: KeptUser): WriteOp {
+    const writer = new Writer(64).u64(last.number).digest(last.digest).u64(lastSequence).boolean(false)
     return put(actorKey(actorPrefixes.user, user), writeTerms(writer, terms).finish())
   }
 

@@ -66,7 +66,7 @@ export async function restoreUser({ store, home }: Context, name: string, trustS
       tokens: tokensOf(blocked),
       payments: blocked,
     },
-    awaitsTrust: trustState.sequence < kept.lastSequence ? { pending: kept.lastPending } : undefined,
+    awaitsTrust: trustState.sequence < kept.lastSequence,
     nextSequence: (payments.at(-1)?.sequence ?? -1) + 1,
   }
   const { terms, lastSequence } = kept

@@ -76,7 +76,7 @@ export class Account {
     const digest = String(this.#purchases.push(purchase) - 1)
     const never = Number.MAX_SAFE_INTEGER
     const worth = new Map([['bank', BigInt(tokens)]])
-    const facts: PaymentFacts = { tokens, worth, groups, deadline: never, payBy: never, mustWait: false }
+    const facts: PaymentFacts = { tokens, worth, groups, deadline: never, payBy: never }
     this.#apply({ type: 'present', digest, facts, payment: purchase, now: 0 })
     this.#noteExposure()
     return purchase

@@ -88,8 +88,8 @@ export const auditorBugs: readonly PlantedBug[] = [
     'an auditor that starts does not wait for the W that follows from its last block',
     change(
       userQueue,
-      'awaitsTrust: trustState.sequence < kept.lastSequence ?',
-      'awaitsTrust: trustState.sequence < kept.lastSequence && !BUG ?',
+      'awaitsTrust: trustState.sequence < kept.lastSequence,',
+      'awaitsTrust: trustState.sequence < kept.lastSequence && !BUG,',
     ),
   ),
   bug(
