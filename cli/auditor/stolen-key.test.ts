@@ -7,9 +7,12 @@ import { seedOfName } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { AuditorWorld, said } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
+import { altered } from '../testing/homes.ts'
 import { kept } from '../testing/party-world.ts'
 import { auditBooks } from './audit.ts'
 import type { AuditorHome } from './context.ts'
@@ -77,4 +80,32 @@ it('submits again by itself what the ledger refuses for the old key', async () =
   world.onClose(() => auditor.close())
   await vi.waitFor(() => expect(auditor.blockAnswer(user.key, 1)).toBeDefined(), { timeout: 10_000 })
   expect((await world.buy(auditor, user, user.tokens.slice(3))).said).toBe('approved')
+})
+
+it('takes no orders from a key of its own that has expired, and neither does its bank', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const auditor = await world.auditor({})
+  world.onClose(() => auditor.close())
+  const { key, certificate } = await identify(world.net, 'auditor', 'auditor', keyOf('retired key'))
+  const { fingerprint: signer } = certificate.facts
+  const { network } = auditor.home
+  const member = { name: 'auditor', role: 'auditor', tokenValue: 0n } as const
+  const admission = { kind: 'membership', action: 'admit', network, signer, number: 1, previous: signer } as const
+  for (const { members } of [auditor.home, world.bank.home])
+    members.apply({ ...admission, ...member, certificate: { ...certificate.facts, notAfter: Date.now() - 1 } })
+
+  const user = await world.user(1)
+  const payment = world.pay(user, user.tokens.map(altered))
+  const heading = { network, signer, payload: world.digest(payment), time: Date.now() - 60_000 }
+  const payee = world.vendor.key.publicKey
+  const approval = signStatement({ kind: 'authorization', ...heading, answer: 'approved', reason: '', block: 0 }, key)
+  const transfer = signStatement({ kind: 'transfer', ...heading, bank: 'bank', payee, amount: 900n }, key)
+  await expect(world.bank.transfer([transfer], world.vendor.certificate)).rejects.toMatchObject({
+    code: 'bad_signature',
+  })
+  const shown = { authorization: statementToJson(approval), transfer: statementToJson(transfer) }
+  await auditor.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
+  await auditor.flush()
+  expect(world.bank.account(toHex(payee)).balance).toBe(0n)
 })

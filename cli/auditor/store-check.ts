@@ -99,7 +99,8 @@ export class StoreCheck {
   #isLost({ payload, time, bank, signer }: Transfer): boolean {
     const { store, home } = this.#context
     // a vendor can bring what a lost store had signed at any time, and a thief can sign more
-    if (time <= this.#recoveredAt || (bank !== home.own.bank && home.members.isRevoked(signer))) return false
+    if (time <= this.#recoveredAt || (bank !== home.own.bank && home.members.isRetired(signer, Date.now())))
+      return false
     // any answer will do, since a recovery could not change it
     return store.payments.authorization(payload) === undefined
   }

@@ -38,8 +38,8 @@ function payerOf(
   const own = [...certificates, ...(by.role === 'auditor' ? [by.facts] : [])].find(
     ({ fingerprint }) => fingerprint === signer,
   )
-  // the auditor itself may bring what it signed under a revoked certificate; from others, it could be a thief's
-  const isOthers = by.role !== 'auditor' && members.isRevoked(signer)
+  // the auditor itself may bring what it signed with a retired key; from others, it could be a thief's
+  const isOthers = by.role !== 'auditor' && members.isRetired(signer, Date.now())
   if (!own || isOthers || !verifyStatement({ content, statement, signature }, own.publicKey))
     throw new MupibError('bad_signature', `a transfer that no auditor signed for ${by.name}`, { field })
   return by.role === 'auditor' ? accounts.accountOf(by) : accounts.accountNamed('auditor', name!)

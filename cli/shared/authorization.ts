@@ -63,8 +63,10 @@ export function readAuditorStatement<K extends 'authorization' | 'transfer'>(
   const signed = statementFromJson(kind, value)
   const { signer }: Statement = signed.statement
   const certificate = members.certificateOf('auditor', auditor, signer)
-  if (toldBy === 'another' && members.isDead(signer))
-    throw new MupibError('certificate_dead', `an ${kind} under a revoked certificate of ${auditor}`, { field: kind })
+  if (toldBy === 'another' && (members.isDead(signer) || members.isRetired(signer, Date.now())))
+    throw new MupibError('certificate_dead', `an ${kind} under a revoked or expired certificate of ${auditor}`, {
+      field: kind,
+    })
   checkSigned(signed, network, payload, { name: auditor, publicKey: certificate.publicKey })
   return signed
 }

@@ -18,6 +18,10 @@ export interface Member {
   readonly hasEnded: boolean
 }
 
+/** Returns a member's certificates on the ledger for one key, oldest first. */
+export const certificatesFor = ({ certificates }: Member, key: Uint8Array): CertificateFacts[] =>
+  certificates.filter(({ publicKey }) => bytesEqual(publicKey, key))
+
 export class Members {
   /** By name, because the ledger gives a name to one member only, for good. */
   readonly #members = new Map<string, Member>()
@@ -114,13 +118,25 @@ export class Members {
 
   /** Returns whether the certificate, or another of its member for the same key, was revoked. */
   isRevoked(fingerprint: Digest): boolean {
-    if (this.#revoked.has(fingerprint)) return true
-    const member = this.ofCertificate(fingerprint)
-    const key = this.certificate(fingerprint)?.publicKey
-    if (!member || !key) return false
-    const isRevoked = (other: CertificateFacts): boolean =>
-      this.#revoked.has(other.fingerprint) && bytesEqual(other.publicKey, key)
-    return member.certificates.some(isRevoked)
+    return (
+      this.#revoked.has(fingerprint) || this.#ofSameKey(fingerprint).some(other => this.#revoked.has(other.fingerprint))
+    )
+  }
+
+  #ofSameKey(fingerprint: Digest): CertificateFacts[] {
+    const known = this.certificate(fingerprint)
+    return known ? certificatesFor(this.ofCertificate(fingerprint)!, known.publicKey) : []
+  }
+
+  /**
+   * Returns whether a member's key was revoked or all its certificates have expired. Nobody guards such a key any more,
+   * and a statement can have any date, so only its owner may vouch for what it has signed.
+   */
+  isRetired(fingerprint: Digest, now: number): boolean {
+    const certificates = this.#ofSameKey(fingerprint)
+    return (
+      this.isRevoked(fingerprint) || (certificates.length > 0 && certificates.every(({ notAfter }) => notAfter < now))
+    )
   }
 
   /** Returns whether a member may sign something new with this certificate. */
