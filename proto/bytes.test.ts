@@ -49,7 +49,7 @@ describe('Writer', () => {
     expect(() => writer.digest('0g'.repeat(32))).toThrow(RangeError)
     expect(() => writer.digest('00')).toThrow(RangeError)
     expect(() => writer.fixed(new Uint8Array(3), 4)).toThrow(RangeError)
-    expect(() => writer.text('\ud800')).toThrow(RangeError)
+    expect(() => writer.text('\ud800')).toThrow(expect.objectContaining({ code: 'malformed' }))
   })
 
   it('writes numbers in network order', () => {

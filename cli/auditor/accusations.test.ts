@@ -367,3 +367,14 @@ it('an auditor holds to itself what expired in its queue', async () => {
   }
   expect(await newlyFound(late)).toEqual(['expired_in_queue auditor'])
 })
+
+it('a vendor cannot hide behind findings that prove nothing', async () => {
+  const user = await newUser(1)
+  const before = await findings(second)
+  const junk = payWith(world.net.ledger.network, keyOf('nobody'), user.tokens, { vendor: 'another' })
+  await Promise.all(Array.from({ length: 1_000 }, () => present(user, junk, second, cinema)))
+  const payment = user.pay(user.tokens, { vendor: 'cinema', auditor: 'auditor-2' })
+  for (const time of [1, 2]) await present(user, payment, second, cinema, presentationOf(payment, cinema, { time }))
+  const found = (await findings(second)).filter(piece => !before.includes(piece))
+  expect(found.map(piece => parseEvidence(piece).claim.kind)).toEqual(['double_selling'])
+}, 60_000)

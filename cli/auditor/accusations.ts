@@ -6,6 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { Presentation, SignedStatement } from '../../proto/statements.ts'
+import { verifyPayload } from '../../proto/token.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict, type TokenVerdict } from '../../proto/verdict.ts'
 import type { Claim } from '../evidence/claims.ts'
 import { paymentIn, statementsIn, vendorCertificateIn } from '../evidence/material.ts'
@@ -259,7 +260,10 @@ export class Accusations {
       const caller = { identity: identityOf(home), checks: this.#checks, limitMs: askMs - before }
       const reply = await signedCall(caller, serviceNamed(home.servicesFile, name, 'auditor'), 'GET', path)
       const shown = materialOf(reply, home.network)
-      return paymentDigest(home.network, shown.payment) === payload ? shown : undefined
+      const { holder, signature } = shown.payment
+      const isGenuine =
+        paymentDigest(home.network, shown.payment) === payload && verifyPayload(payload, holder, signature)
+      return isGenuine ? shown : undefined
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
       if (error.code === 'not_found') this.#denied.set(name, (this.#denied.get(name) ?? new Set<Digest>()).add(payload))

@@ -34,7 +34,7 @@ export interface Finding {
   readonly [field: string]: unknown
 }
 
-/** Findings kept about one party; more of them would add nothing. */
+/** Findings of one kind kept about one party. With one count for all kinds, those that prove nothing would hide others. */
 const perPartyMax = 1_000
 
 /** Returns a stored payment as it was presented, to show it to others. */
@@ -62,7 +62,13 @@ export class Findings {
     other?: SignedStatement,
   ): Change {
     const more = other ? { other: statementToJson(other) } : {}
-    return this.#keep(`vendor ${vendor}`, { kind, payload, vendor, presented: presentedMaterial(kept), ...more })
+    return this.#keep(`vendor ${vendor} ${kind}`, {
+      kind,
+      payload,
+      vendor,
+      presented: presentedMaterial(kept),
+      ...more,
+    })
   }
 
   /** Records findings about payments of a decided block whose tokens are not all simply valid. */
