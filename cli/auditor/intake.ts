@@ -106,12 +106,11 @@ export class Intake {
     if (!verifyPayload(digest, payment.holder, payment.signature))
       return this.#turnAway('forged_holder_signature', digest, presented, vendor)
     if (!lost?.approval) this.#checkNew(payment)
-    this.#parts.queues.introduce(user)
+    // a revoked certificate may have been issued in error, and must not block the keys that it claims to replace
+    if (!this.#context.home.members.isDead(user.facts.fingerprint)) this.#parts.queues.introduce(user)
     if (lost) this.#lost.take(digest, lost, presented, this.#keptOf(presented, vendor), vendor)
     else this.#take(digest, presented, vendor)
-    const told = (await this.#parts.authorizations.told(digest))!
-    if (told.statement.answer === 'declined') this.#unpaid.count(toHex(payment.holder), payment.tokens.length)
-    return told
+    return (await this.#parts.authorizations.told(digest))!
   }
 
   /** Checks that the vendor signed this presentation of this payment for this auditor. */

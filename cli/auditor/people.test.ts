@@ -1,8 +1,8 @@
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { AuditorWorld, type TestUser } from '../testing/auditor.ts'
-import { identify } from '../testing/bank.ts'
+import { identify, revoke } from '../testing/bank.ts'
 import { altered, userKey } from '../testing/homes.ts'
 import { kept } from '../testing/party-world.ts'
 import type { Auditor } from './auditor.ts'
@@ -81,6 +81,17 @@ it('a new key gets no credit while the old one has some', async () => {
   const second = await withNewKey(first.identity.certificate.name, [first])
   expect((await world.buy(auditor, first, first.tokens.map(altered))).said).toBe('approved')
   expect((await world.buy(auditor, second, second.tokens)).said).toBe('pending')
+})
+
+it('a revoked certificate replaces no key, even on a payment that is dated before a recovery', async () => {
+  const auditor = await open()
+  const user = await world.user(1)
+  const impostor = await withNewKey(user.identity.certificate.name, [user])
+  const { fingerprint: certificate } = impostor.identity.certificate.facts
+  revoke(world.net, certificate)
+  await vi.waitFor(() => expect(auditor.home.members.isDead(certificate)).toBe(true))
+  await world.buy(auditor, impostor, impostor.tokens, { time: 0 })
+  expect((await world.buy(auditor, user, user.tokens)).said).toBe('approved')
 })
 
 it('whoever was blocked stays blocked with a new key, at every auditor', async () => {
