@@ -248,13 +248,14 @@ export class Intake {
   /** Returns a user's most recently signed payment among those known here. */
   async newestOf(user: Uint8Array): Promise<SignedParts | undefined> {
     const { store, home } = this.#context
-    const mark = await store.payments.newestOf(user)
-    if (!mark) return undefined
-    const presented = store.payments.presented(mark.digest)?.payment
-    // stores of earlier versions have marked payments for other auditors, which no wallet could verify
-    if (presented && presented.auditor !== home.name) return undefined
-    const payment = presented ?? this.#recordedPayment(toHex(user), mark)
-    return payment && signedParts(home.network, payment)
+    for await (const mark of store.payments.marksOf(user)) {
+      const presented = store.payments.presented(mark.digest)?.payment
+      // stores of earlier versions have marked payments for other auditors, which no wallet could verify
+      if (presented && presented.auditor !== home.name) continue
+      const payment = presented ?? this.#recordedPayment(toHex(user), mark)
+      return payment && signedParts(home.network, payment)
+    }
+    return undefined
   }
 
   /** A payment of a lost store, which only the ledger has. */

@@ -132,12 +132,11 @@ export class PaymentStore {
     return kept
   }
 
-  /** Returns a user's most recently signed payment; undefined if there is none. */
-  async newestOf(user: Uint8Array): Promise<PaymentMark | undefined> {
+  /** Yields a user's payments, the most recently signed first. */
+  async *marksOf(user: Uint8Array): AsyncGenerator<PaymentMark> {
     const range = actorRange(actorPrefixes.paymentByUser, user)
-    for await (const [key, signature] of this.#database.iterate({ ...range, reverse: true, limit: 1 }))
-      return { time: numberOfKey(key.subarray(0, -32)), digest: toHex(key.subarray(-32)), signature }
-    return undefined
+    for await (const [key, signature] of this.#database.iterate({ ...range, reverse: true }))
+      yield { time: numberOfKey(key.subarray(0, -32)), digest: toHex(key.subarray(-32)), signature }
   }
 
   /** `auditor` is the own name. A payment for another one does not become its holder's newest: any vendor can show one. */

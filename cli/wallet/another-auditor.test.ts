@@ -52,7 +52,7 @@ it('pays there although a vendor has shown it a payment for the first', async ()
   expect(statement.reason).toBe('wrong_auditor')
   const { holder, time, signature } = given.payment
   const { payments } = second.context.store
-  expect(await payments.newestOf(holder)).toBeUndefined()
+  expect(await payments.marksOf(holder).next()).toMatchObject({ done: true })
   // as an earlier version left it
   await second.context.write([
     { operations: [payments.putMark(holder, { digest: statement.payload, time, signature })] },
