@@ -76,6 +76,15 @@ export class Intake {
     this.#parts = parts
     this.#lost = new LostPayments(context, parts)
     this.#formerChecks = new CertificateChecks(context.home.roots)
+    parts.authorizations.onDeclined(digest => {
+      const payment = context.store.payments.presented(digest)?.payment
+      if (payment) this.#unpaid.count(this.#senderOf(payment), payment.tokens.length)
+    })
+  }
+
+  /** Returns who answers for the room that a payment takes. Its user had no part in bringing it to the wrong auditor. */
+  #senderOf({ auditor, holder, details }: PresentedPayment): string {
+    return auditor === this.#context.home.name ? toHex(holder) : details.vendor
   }
 
   /** Payments accepted since the start. */
@@ -167,9 +176,9 @@ export class Intake {
    * Refuses a payment that is dated ahead, because its time must tell whether an earlier store may have answered it.
    * Throws `too_early`, and `rate_limited` if too many of its user's were refused.
    */
-  #checkNew({ time, holder }: PresentedPayment): void {
-    this.#unpaid.check(toHex(holder))
-    if (time > Date.now() + this.#context.home.genesis.timing.driftMs)
+  #checkNew(payment: PresentedPayment): void {
+    this.#unpaid.check(this.#senderOf(payment))
+    if (payment.time > Date.now() + this.#context.home.genesis.timing.driftMs)
       throw new MupibError('too_early', "the payment is dated ahead of this auditor's clock", { field: 'time' })
   }
 

@@ -14,7 +14,7 @@ import type { Identity } from '../shared/identity.ts'
 import { presentedToJson } from '../shared/payment.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
-import { keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
+import { altered, keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { kept } from '../testing/party-world.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { auditBooks } from './audit.ts'
@@ -425,6 +425,19 @@ it('an auditor stores only so many refused payments and empty inquiries of one u
   expect(said(await inquire())).toBe('not_queued')
   await expect(inquire()).rejects.toMatchObject({ code: 'rate_limited' })
   expect((await world.buy(auditor, honest, honest.tokens)).said).toBe('approved')
+})
+
+it('a payment that is declined after it was held counts as refused too', async () => {
+  await started()
+  const auditor = await open({ trust: { w0: 2 } })
+  const user = await world.user(4)
+  world.net.ledger.isHolding = true
+  expect((await world.buy(auditor, user, user.tokens.slice(0, 2))).said).toBe('pending')
+  weighNextRefusal()
+  const held = await world.buy(auditor, user, user.tokens.slice(2).map(altered))
+  world.net.ledger.release()
+  expect(said((await auditor.authorization(held.digest))!)).toBe('declined invalid_tokens')
+  await expect(world.buy(auditor, user, user.tokens.slice(2))).rejects.toMatchObject({ code: 'rate_limited' })
 })
 
 it('an auditor denies no payment that it is still writing, and dates its denials', async () => {

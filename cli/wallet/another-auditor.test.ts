@@ -7,13 +7,16 @@ import { toHex } from '../../proto/bytes.ts'
 import { signStatement } from '../../proto/statements.ts'
 import { type Auditor, transactionsOf } from '../auditor/auditor.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
-import { keepCopy, restoreCopy } from '../testing/homes.ts'
+import { keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { backUp, restoreWallet } from './operations.ts'
 import type { Wallet } from './wallet.ts'
 
 let world: PartyWorld
-afterEach(() => world.close())
+afterEach(async () => {
+  vi.restoreAllMocks()
+  await world.close()
+})
 
 const nowhere = 'http://127.0.0.1:9'
 const newspaper = (price: bigint) => ({ vendor: 'kiosk', item: 'newspaper', price })
@@ -100,4 +103,39 @@ it('after a restore, frees no tokens of a payment whose auditor has ended, but g
   await vi.waitFor(async () => expect((await restored.recover()).problem).toBeUndefined(), { timeout: 10_000 })
   expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 0, open: 0, totals: { lost: 3 } })
   expect(await restored.history(1)).toMatchObject([{ kind: 'return', refunded: 0 }])
+})
+
+it("an earlier version's mark for another auditor hides no payment from an old copy", async () => {
+  const { first, kiosk, wallet } = await setUp()
+  await wallet.close()
+  keepCopy(wallet.home.store)
+  const original = await world.wallet('alice')
+  await original.pay(newspaper(1n))
+  await original.close()
+  const moved = await atSecond()
+  const { given, presentation } = kiosk.till.sale((await moved.pay(newspaper(1n))).entry.digest)
+  await moved.close()
+  const { key, certificate } = kiosk.till.home
+  const misled = signStatement({ ...presentation.statement, auditor: 'auditor' }, key)
+  const { statement } = await first.intake.present({ ...given, presentation: misled }, certificate)
+  const { holder, time, signature } = given.payment
+  const mark = first.context.store.payments.putMark(holder, { digest: statement.payload, time, signature })
+  await first.context.write([{ operations: [mark] }])
+  restoreCopy(wallet.home.store)
+  await (await world.wallet('alice')).pay(newspaper(1n)).catch(() => {})
+  expect(await verdictsAt(first, wallet)).toEqual(['11'])
+})
+
+it("a vendor that shows payments for the first auditor does not use up the user's allowance at the second", async () => {
+  const { second, kiosk, wallet } = await setUp()
+  const { given, presentation } = kiosk.till.sale((await wallet.pay(newspaper(1n))).entry.digest)
+  await wallet.close()
+  const { key, certificate } = kiosk.till.home
+  const misled = signStatement({ ...presentation.statement, auditor: 'auditor-2' }, key)
+  // stands for a history of 32,000 payments or 335,000 tokens
+  weighNextRefusal()
+  await second.intake.present({ ...given, presentation: misled }, certificate)
+  vi.restoreAllMocks()
+  const { entry } = await (await atSecond()).pay({ ...newspaper(1n), deadlineMs: 1_000 })
+  expect([entry.state, kiosk.till.sale(entry.digest).reason]).toEqual(['delivered', ''])
 })
