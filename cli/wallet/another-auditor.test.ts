@@ -3,6 +3,7 @@ import * as fs from 'node:fs/promises'
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, expect, it, vi } from 'vitest'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { signStatement } from '../../proto/statements.ts'
 import { type Auditor, transactionsOf } from '../auditor/auditor.ts'
@@ -10,6 +11,7 @@ import { endMember, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { backUp, restoreWallet } from './operations.ts'
+import { WalletStore } from './store.ts'
 import type { Wallet } from './wallet.ts'
 
 let world: PartyWorld
@@ -23,12 +25,12 @@ const newspaper = (price: bigint) => ({ vendor: 'kiosk', item: 'newspaper', pric
 const atSecond = () => world.wallet('alice', 0, { auditor: 'auditor-2' })
 
 /** Alice has three tokens, and names the first auditor. */
-async function setUp(timing = {}) {
+async function setUp(timing = {}, money = 3) {
   world = await PartyWorld.start(['auditor-2'], timing)
   const [first, second] = [await world.auditor(20), await world.auditor(20, 10_000, 'auditor-2')]
   await openAccount(world.bank, world.net, 'vendor', 'kiosk')
   const kiosk = await world.till('kiosk', { auditors: ['auditor', 'auditor-2'] })
-  const wallet = await world.wallet('alice', 3)
+  const wallet = await world.wallet('alice', money)
   await wallet.withdraw(3)
   return { first, second, kiosk, wallet }
 }
@@ -138,4 +140,76 @@ it("a vendor that shows payments for the first auditor does not use up the user'
   vi.restoreAllMocks()
   const { entry } = await (await atSecond()).pay({ ...newspaper(1n), deadlineMs: 1_000 })
   expect([entry.state, kiosk.till.sale(entry.digest).reason]).toEqual(['delivered', ''])
+})
+
+it('an old copy frees no tokens that arrive while it writes down that it is old', async () => {
+  const { second, kiosk, wallet } = await setUp({}, 5)
+  // the copy has an open payment and an open order
+  vi.spyOn(kiosk.till, 'take').mockRejectedValueOnce(new Error('out of order'))
+  expect((await wallet.pay({ ...newspaper(3n), deadlineMs: 300 })).entry.state).toBe('open')
+  const issue = world.bank.issueFinal.bind(world.bank)
+  const issuing = vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new Error('out of order'))
+  await expect(wallet.withdraw(2)).rejects.toThrow()
+  await wallet.close()
+  keepCopy(wallet.home.store)
+  await pause(300)
+  const original = await atSecond()
+  await original.recover(true)
+  await endFirstAuditor()
+  expect((await original.pay(newspaper(5n))).entry.state).toBe('delivered')
+  await original.close()
+  restoreCopy(wallet.home.store)
+  // the bank's reply arrives while the wallet is writing
+  const doubting = withResolvers()
+  const { putRestoration, write } = WalletStore.prototype
+  vi.spyOn(WalletStore.prototype, 'putRestoration').mockImplementation(function (this: WalletStore, restoration) {
+    doubting.resolve()
+    return putRestoration.call(this, restoration)
+  })
+  vi.spyOn(WalletStore.prototype, 'write').mockImplementation(async function (this: WalletStore, operations) {
+    await pause(300)
+    return write.call(this, operations)
+  })
+  issuing.mockImplementation(async request => {
+    await Promise.race([doubting.promise, pause(2_000)])
+    return issue(request)
+  })
+  const copy = await atSecond()
+  await copy.recover(true)
+  await copy.pay(newspaper(2n)).catch(() => {})
+  expect(await verdictsAt(second, wallet)).toEqual(['11', '11', '11', '11', '11'])
+})
+
+it('tokens of an ended auditor stay stranded through a second backup', async () => {
+  const { first, second, kiosk, wallet } = await setUp({ paymentMs: 1_500 })
+  const [file, later] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'later.json')]
+  const bank = world.urlOf('bank')
+  const take = kiosk.till.take.bind(kiosk.till)
+  vi.spyOn(kiosk.till, 'take').mockImplementationOnce(async (...given) => {
+    await backUp(wallet, file, undefined)
+    return take(...given)
+  })
+  expect((await wallet.pay(newspaper(3n))).entry.state).toBe('delivered')
+  await Promise.all([wallet.close(), kiosk.stop()])
+  world.address('bank', nowhere)
+  expect(await verdictsAt(first, wallet)).toEqual(['11', '11', '11'])
+  await first.close()
+  await endFirstAuditor()
+  world.address('bank', bank)
+  const { dir } = wallet.home
+  const restore = async (from: string): Promise<Wallet> => {
+    await fs.rm(dir, { recursive: true })
+    await restoreWallet(from, dir, world.net.dir, undefined)
+    return atSecond()
+  }
+  const restored = await restore(file)
+  expect((await restored.recover()).problem).toMatchObject({ code: 'too_early' })
+  expect(restored.balance()).toMatchObject({ unchecked: 3, open: 0 })
+  await backUp(restored, later, undefined)
+  await restored.close()
+  const again = await restore(later)
+  await vi.waitFor(async () => expect((await again.recover()).problem).toBeUndefined(), { timeout: 10_000 })
+  await world.till('kiosk', { auditors: ['auditor-2'] })
+  await again.pay(newspaper(3n)).catch(() => {})
+  expect(await verdictsAt(second, wallet)).toEqual([])
 })

@@ -32,7 +32,7 @@ export interface Backup {
   /** Also of tokens that are gone, as long as a bank could hand them out again (U7). */
   readonly groups: readonly KeptGroup[]
   readonly tokens: readonly OwnToken[]
-  /** Open orders, payments and returns. */
+  /** Open orders, payments and returns, and payments whose auditor has ended without an answer. */
   readonly entries: readonly Entry[]
 }
 
@@ -46,6 +46,7 @@ const saltBytes = 16
 /** Returns the text of a wallet's backup. */
 export async function backupText({ home, book }: Wallet, passphrase?: string): Promise<string> {
   const nameOf = ({ bank, publication }: TokenGroup): string => `${bank}-${publication}`
+  const stranded = await book.strandedPayments()
   const kept = await book.store.groups()
   const held = new Map(kept.map(({ group }) => [nameOf(group), [] as OwnToken[]]))
   for (const token of book.tokens.values()) held.get(nameOf(token.group))!.push(token)
@@ -66,7 +67,7 @@ export async function backupText({ home, book }: Wallet, passphrase?: string): P
       ranges,
       tokens: tokens.map(({ index, signature, state }) => ({ index, signature, ...state })),
     })),
-    entries: book.openEntries.map(entryToJson),
+    entries: [...stranded, ...book.openEntries].map(entryToJson),
   }
   const text = toJson(content)
   return `${passphrase === undefined ? text : encrypt(text, passphrase)}\n`

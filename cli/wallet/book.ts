@@ -3,7 +3,7 @@
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { type Entry, isOpenEntry, type Withdrawal } from './entries.ts'
+import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from './entries.ts'
 import {
   changesOf,
   type OwnToken,
@@ -14,7 +14,7 @@ import {
   totalsAfter,
   type WalletEvent,
 } from './rules.ts'
-import type { WalletStore } from './store.ts'
+import type { Restoration, WalletStore } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
 /** Returns the name of the bank that issued some tokens, which are all of one. */
@@ -30,6 +30,7 @@ export class WalletBook {
   readonly #open: Map<number, Entry>
   #totals: Totals
   #lastNumber: number
+  #restoration: Restoration | undefined
 
   private constructor(
     home: WalletHome,
@@ -45,6 +46,7 @@ export class WalletBook {
     this.#open = open
     this.#totals = store.totals()
     this.#lastNumber = lastNumber
+    this.#restoration = store.restoration()
   }
 
   static async open(home: WalletHome, store: WalletStore): Promise<WalletBook> {
@@ -76,8 +78,22 @@ export class WalletBook {
 
   /** What results from something that was begun at this time, before a restore, may have been used by the original wallet (U6). */
   surenessOf(time: number): 'free' | 'unchecked' {
-    const restoration = this.store.restoration()
-    return restoration !== undefined && time <= restoration.restoredAt ? 'unchecked' : 'free'
+    return this.#restoration !== undefined && time <= this.#restoration.restoredAt ? 'unchecked' : 'free'
+  }
+
+  get restoration(): Restoration | undefined {
+    return this.#restoration
+  }
+
+  /** Treats the store as restored at a time, in milliseconds since 1970. Returns how many tokens became unchecked. */
+  async doubt(restoredAt: number): Promise<number> {
+    let backedUpAt = 0
+    for await (const { time } of this.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
+    // of every bank, since the wallet may go back to a former one
+    const free = [...this.#tokens.values()].filter(({ state }) => state.kind === 'free')
+    this.#restoration = { restoredAt, backedUpAt }
+    await this.apply({ type: 'doubt', tokens: free }, [this.store.putRestoration(this.#restoration)])
+    return free.length
   }
 
   /** Returns the usable tokens in a state as a new array, including those that are too old to pay with. */
@@ -97,6 +113,18 @@ export class WalletBook {
   /** Entries that are still open, oldest first. */
   get openEntries(): readonly Entry[] {
     return [...this.#open.values()].sort((a, b) => a.number - b.number)
+  }
+
+  /** Returns payments whose auditor has ended without a final answer, and may have used tokens that are still here (U4). */
+  async strandedPayments(): Promise<PaymentEntry[]> {
+    const found: PaymentEntry[] = []
+    for await (const entry of this.store.newest(Number.POSITIVE_INFINITY)) {
+      if (entry.kind !== 'payment' || entry.state !== 'declined') continue
+      const answer = entry.authorization?.statement.answer ?? 'pending'
+      if (answer === 'pending' && entry.payment.tokens.some(token => this.#tokens.has(tokenName(token))))
+        found.push(entry)
+    }
+    return found
   }
 
   nextNumber(): number {

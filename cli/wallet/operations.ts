@@ -13,6 +13,7 @@ import { toMupibError } from '../shared/errors.ts'
 import { readBytes, statOf, writeAtomic } from '../shared/files.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
+import { isOpenEntry } from './entries.ts'
 import { openWalletHome, settingsFor, writeHome } from './home.ts'
 import { WalletStore } from './store.ts'
 import { Wallet, type WalletSettings } from './wallet.ts'
@@ -161,6 +162,6 @@ export async function restoreWallet(
     name,
     folder,
     unchecked: tokens.filter(({ state }) => state.kind === 'unchecked').length,
-    open: entries.length,
+    open: entries.filter(isOpenEntry).length,
   }
 }

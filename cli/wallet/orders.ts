@@ -10,7 +10,6 @@ import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { Entry, Withdrawal } from './entries.ts'
 import { orderedAt, orderName } from './order-names.ts'
-import { doubtTokens } from './restored.ts'
 import type { WalletHome } from './wallet.ts'
 import { checkWithdrawn, groupAfter } from './withdrawn.ts'
 
@@ -89,11 +88,11 @@ export class Orders {
       const withdrawn = await this.#news.read(() => checkWithdrawn(reply, home, count, bank))
       const { publication, tokens, publishedAt } = withdrawn
       const done = { ...entry, publication }
-      // a bank can answer a new order with the tokens of an old one
-      const as = book.surenessOf(Math.min(entry.time, publishedAt))
-      await this.#receiving.run(() =>
-        book.note(done, { type: 'receive', tokens, as }, [book.store.putGroup(groupAfter(withdrawn, book))]),
-      )
+      await this.#receiving.run(() => {
+        // a bank can answer a new order with the tokens of an old one
+        const as = book.surenessOf(Math.min(entry.time, publishedAt))
+        return book.note(done, { type: 'receive', tokens, as }, [book.store.putGroup(groupAfter(withdrawn, book))])
+      })
       return done
     } catch (error) {
       const { code, fields } = toMupibError(error)
@@ -135,9 +134,9 @@ export class Orders {
       // or a bank that the user has left could still keep the wallet from paying
       if (bank !== own.bank && !forgotten) continue
       // the name of a recovered order no longer tells when it was made
-      const isNewer = isRecovered ? !forgotten : namedAt > (book.store.restoration()?.restoredAt ?? 0)
-      if (isNewer && !isReplayed) await doubtTokens(book)
-      const time = isReplayed ? namedAt : (forgotten?.time ?? book.store.restoration()?.restoredAt)
+      const isNewer = isRecovered ? !forgotten : namedAt > (book.restoration?.restoredAt ?? 0)
+      if (isNewer && !isReplayed) await book.doubt(Date.now())
+      const time = isReplayed ? namedAt : (forgotten?.time ?? book.restoration?.restoredAt)
       if (time === undefined) continue
       const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank } as const
       const found = { ...heading, order, count, publication: undefined }

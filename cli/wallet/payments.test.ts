@@ -267,7 +267,8 @@ describe('a wallet whose folder is an old copy', () => {
 
   it('doubts them also if it was restored once before', async () => {
     const old = await oldCopy(wallet => wallet.withdraw(10))
-    await old.book.store.write([old.book.store.putRestoration({ restoredAt: 2, backedUpAt: 1 })])
+    await old.book.doubt(2)
+    await old.book.apply({ type: 'check', free: old.book.tokensIn('unchecked'), used: [] })
     await old.recover()
     expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 20 })
   })
@@ -307,8 +308,7 @@ describe('a wallet whose folder is an old copy', () => {
     const old = await oldCopy(wallet => wallet.returnTokens(3))
     const auditor = await worlds[0]!.scriptedAuditor()
     auditor.tokenState = () => lie
-    const longAgo = old.book.store.putRestoration({ restoredAt: 2, backedUpAt: 1 })
-    await old.book.apply({ type: 'doubt', tokens: old.book.tokensIn('free') }, [longAgo])
+    await old.book.doubt(2)
     await old.checkRestored()
     await old.returnUnchecked()
     expect(worlds[0]!.moneyOf(old)).toBe(20n)
@@ -318,8 +318,7 @@ describe('a wallet whose folder is an old copy', () => {
     const old = await oldCopy(async () => {})
     const auditor = await worlds[0]!.scriptedAuditor()
     auditor.tokenState = () => 'unsure'
-    const longAgo = old.book.store.putRestoration({ restoredAt: 2, backedUpAt: 1 })
-    await old.book.apply({ type: 'doubt', tokens: old.book.tokensIn('free') }, [longAgo])
+    await old.book.doubt(2)
     await expect(old.checkRestored()).rejects.toMatchObject({ code: 'too_early' })
     expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
   })

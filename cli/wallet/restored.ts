@@ -12,7 +12,7 @@ import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'
 import { issuerOf, type WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
-import { byAge, type OwnToken, type TokenName, tokenName } from './rules.ts'
+import { byAge, type OwnToken, tokenName } from './rules.ts'
 import type { Restoration } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
@@ -31,22 +31,12 @@ export async function refuseOldCopy(parties: Counterparties, home: WalletHome, b
   // the auditor's failure is thrown only now, so that it cannot hide what the bank found
   if (!hasReturned) await atAuditor
   if (!hasPaid && !hasReturned) return
-  const unchecked = await doubtTokens(book)
+  const unchecked = await book.doubt(Date.now())
   const known = hasPaid ? `${home.own.auditor} knows a payment` : `${home.own.bank} knows a use of tokens`
   throw new MupibError('store_behind', `${known} that this wallet lacks: its store is an old copy`, {
     hint: 'mupib user recover finds out which tokens are left',
     unchecked,
   })
-}
-
-/** Treats the store as restored just now. Returns how many tokens became unchecked. */
-export async function doubtTokens(book: WalletBook): Promise<number> {
-  let backedUpAt = 0
-  for await (const { time } of book.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
-  // of every bank, since the wallet may go back to a former one
-  const free = [...book.tokens.values()].filter(({ state }) => state.kind === 'free')
-  await book.apply({ type: 'doubt', tokens: free }, [book.store.putRestoration({ restoredAt: Date.now(), backedUpAt })])
-  return free.length
 }
 
 /** Returns take the oldest tokens first. One token cannot stand for all, because it may have been pledged then. */
@@ -68,9 +58,8 @@ async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, b
   if (!reply.has('payment')) return false
   // otherwise an auditor could make up a payment, or its time, and stop all its users from paying
   const payment = readSignedParts(reply.raw('payment'), own.auditor, key.publicKey)
-  const { store } = book
-  if (payment.time <= (store.restoration()?.restoredAt ?? 0)) return false
-  for await (const entry of store.newest(Number.POSITIVE_INFINITY))
+  if (payment.time <= (book.restoration?.restoredAt ?? 0)) return false
+  for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
     if (entry.kind === 'payment' && entry.digest === payment.digest) return false
   return true
 }
@@ -107,17 +96,6 @@ export async function statesAt(
   return states
 }
 
-/** Returns the tokens of payments whose auditor has ended without a final answer. It may have used them (U4). */
-async function strandedTokens({ store }: WalletBook): Promise<Set<TokenName>> {
-  const names = new Set<TokenName>()
-  for await (const entry of store.newest(Number.POSITIVE_INFINITY)) {
-    if (entry.kind !== 'payment' || entry.state !== 'declined') continue
-    const answer = entry.authorization?.statement.answer ?? 'pending'
-    if (answer === 'pending') for (const token of entry.payment.tokens) names.add(tokenName(token))
-  }
-  return names
-}
-
 /**
  * Asks about all unchecked tokens. Returns those that seem unused but may only go back to the bank. Throws `too_early` while an older payment may still be presented, and if somebody
  * does not answer.
@@ -136,11 +114,12 @@ export async function checkRestored(
       hint: 'mupib user recover after that; until then these tokens pay for nothing',
       unchecked: unchecked.length,
     })
-  const [atAuditor, atBank, stranded] = await Promise.all([
+  const [atAuditor, atBank, payments] = await Promise.all([
     statesAt('auditor', parties, home, unchecked),
     statesAt('bank', parties, home, unchecked),
-    strandedTokens(book),
+    book.strandedPayments(),
   ])
+  const stranded = new Set(payments.flatMap(({ payment }) => payment.tokens.map(tokenName)))
   // An auditor's word alone ends no token. If it is true, the bank will say the same once it has paid.
   const used = unchecked.filter((token, at) => atBank[at] === 'consumed' && book.isUnchanged(token))
   const unused = unchecked.filter(

@@ -10,7 +10,7 @@ import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
 import { issuerOf, type WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { PaymentEntry, ReturnEntry } from './entries.ts'
-import { doubtTokens, statesAt } from './restored.ts'
+import { statesAt } from './restored.ts'
 import { byAge, type OwnToken, type WalletEvent } from './rules.ts'
 import type { WalletHome } from './wallet.ts'
 
@@ -167,7 +167,7 @@ async function returnRest(
   const isSpent = states.map(state => state === 'queued' || state === 'consumed')
   const rest = unused.filter((_, at) => !isSpent[at])
   const spent = unused.filter((_, at) => isSpent[at])
-  if (spent.length > 0) await doubtTokens(book)
+  if (spent.length > 0) await book.doubt(Date.now())
   const events: WalletEvent[] = [
     { type: 'returned', to: digest, tokens: [...used], refunded: 0 },
     { type: 'doubt', tokens: spent, from: digest },

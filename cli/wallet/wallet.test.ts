@@ -21,7 +21,6 @@ import { keepCopy, restoreCopy, userKey } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld, type ScriptedAuditor } from '../testing/party-world.ts'
 import { openWalletHome, renewHome } from './home.ts'
 import { backUp, restoreWallet } from './operations.ts'
-import { doubtTokens } from './restored.ts'
 import type { PaymentState } from './rules.ts'
 import type { Outcome, Wallet } from './wallet.ts'
 import { checkWithdrawn } from './withdrawn.ts'
@@ -286,7 +285,7 @@ describe('a wallet stores nothing that it could not read again', () => {
   it('such as an order that its bank makes up', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)
-    await doubtTokens(wallet.book)
+    await wallet.book.doubt(Date.now())
     vi.spyOn(world.bank, 'ordersOf').mockResolvedValue([{ order: 'ab'.repeat(16), count: 0, publication: 9 }] as never)
     expect(await wallet.recover()).toMatchObject({ outcomes: [], problem: { code: 'malformed' } })
   })

@@ -104,7 +104,7 @@ export class Wallet {
 
   /** Returns when the store was restored; undefined if it was not. */
   get restoration(): Restoration | undefined {
-    return this.book.store.restoration()
+    return this.book.restoration
   }
 
   get tokenValue(): bigint {
