@@ -39,10 +39,14 @@ export interface NewHome {
   readonly settings: WalletSettings
 }
 
-/** Writes a wallet's folder. Throws `bad_input` if there already is a wallet. */
-export function writeHome({ folder, genesisFile, seed, certificate, settings }: NewHome): void {
-  if (statOf(join(folder, 'config.json')) || statOf(join(folder, 'key.json')))
+/** Throws `bad_input` if a folder holds any part of a wallet. */
+export function checkVacant(folder: string): void {
+  if (['config.json', 'key.json', 'store'].some(part => statOf(join(folder, part))))
     throw new MupibError('bad_input', `${folder} holds a wallet already`, { hint: 'name another folder' })
+}
+
+/** Writes a wallet's folder, which `checkVacant` has passed. */
+export function writeHome({ folder, genesisFile, seed, certificate, settings }: NewHome): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const genesis = relative(resolve(folder), resolve(genesisFile))
   const files = { genesis, key: 'key.json', certificate: 'certificate.pem', store: 'store' }

@@ -1,4 +1,5 @@
 // Operations around a wallet: create it, back it up, restore it.
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { readGenesis } from '../../node/config.ts'
@@ -14,7 +15,7 @@ import { readBytes, statOf, writeAtomic } from '../shared/files.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
 import { isOpenEntry } from './entries.ts'
-import { openWalletHome, settingsFor, writeHome } from './home.ts'
+import { checkVacant, openWalletHome, settingsFor, writeHome } from './home.ts'
 import { WalletStore } from './store.ts'
 import { Wallet, type WalletSettings } from './wallet.ts'
 
@@ -76,6 +77,7 @@ export async function createWallet(
   for (const role of ['bank', 'auditor'] as const)
     if (chosen[role] !== undefined) serviceNamed(join(network, 'services.json'), chosen[role], role)
   const folder = join(network, 'users', name)
+  checkVacant(folder)
   const seed = randomSeed()
   const publicKey = toHex(signingKeyFromSeed(seed).publicKey)
   writeHome({ folder, genesisFile, seed, certificate: undefined, settings })
@@ -145,17 +147,18 @@ export async function restoreWallet(
     certificate,
     genesis.roots.map(({ der }) => parseCertificate(der)),
   )
-  if (['config.json', 'key.json', 'store'].some(part => statOf(join(folder, part))))
-    throw new MupibError('bad_input', `${folder} holds a wallet already`, { hint: 'name another folder' })
+  checkVacant(folder)
   if (statOf(join(folder, 'genesis.json')) && statOf(join(folder, 'users')))
     throw new MupibError('bad_input', `${folder} holds a network`, { hint: 'name a new folder with --dir' })
   // the store comes first, so that a folder with a config is a complete wallet
   const database = await openLevelDatabase(join(folder, 'store'), { genesisHash: bytesOfHex(backup.network) })
   const store = new WalletStore(database, backup.network)
   try {
-    await fillStore(store, backup, Date.now())
-  } finally {
-    await store.close()
+    await fillStore(store, backup, Date.now()).finally(() => store.close())
+  } catch (error) {
+    // or the next attempt would find the folder taken
+    rmSync(join(folder, 'store'), { recursive: true, force: true })
+    throw error
   }
   writeHome({ folder, genesisFile, seed, certificate, settings })
   return {

@@ -13,8 +13,9 @@ import { openAccount } from '../testing/bank.ts'
 import { restoreCopy } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld } from '../testing/party-world.ts'
 import type { Withdrawal } from './entries.ts'
-import { backUp, restoreWallet, withWallet } from './operations.ts'
+import { backUp, createWallet, restoreWallet, withWallet } from './operations.ts'
 import { beginReturns } from './returns.ts'
+import { WalletStore } from './store.ts'
 import type { Wallet } from './wallet.ts'
 
 const worlds: PartyWorld[] = []
@@ -382,6 +383,12 @@ describe('a restored wallet', () => {
     const { dir } = wallet.home
     for (const name of ['config.json', 'key.json']) fs.rmSync(path.join(dir, name))
     await expect(restoreWallet(file, dir, world.net.dir, undefined)).rejects.toThrow(/holds a wallet/)
+    await expect(createWallet(world.net.dir, 'alice')).rejects.toThrow(/holds a wallet/)
+    // nor does it leave one behind
+    fs.rmSync(dir, { recursive: true })
+    vi.spyOn(WalletStore.prototype, 'write').mockRejectedValueOnce(new Error('disk full'))
+    await expect(restoreWallet(file, dir, world.net.dir, undefined)).rejects.toThrow('disk full')
+    await restoreWallet(file, dir, world.net.dir, undefined)
   })
 
   it('learns from auditor and bank what was spent and given back since its backup', async () => {
