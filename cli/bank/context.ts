@@ -82,8 +82,9 @@ export class Context {
     const { accounts, channels } = this
     if (!channels.isRecovered()) return
     const lost = (await channels.unbacked()).map(channel => channels.file(channel)!)
-    const own = lost.filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === accounts.heirOf(account))
-    const pledged = own.reduce((sum, file) => sum + neededFor(file), this.tokens.debt(account))
+    const heir = accounts.heirOf(account)
+    const own = lost.filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === heir)
+    const pledged = own.reduce((sum, file) => sum + neededFor(file), this.tokens.debt(heir))
     const balance = accounts.balanceOf(account) ?? 0n
     if (pledged > 0n && balance < pledged + amount) throw fundsError(balance, pledged + amount)
   }

@@ -266,16 +266,63 @@ it('also from escrow that comes back to a replaced key', async () => {
 })
 
 describe('with a key that was replaced', () => {
+  const rekey = () => identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
   const giveBack = ({ tokens }: HandedOut) => bank.takeBack(returnWith(net.ledger.network, alice, tokens))
 
   /** Alice buys tokens for all her 50, and gets a new key. */
   async function rekeyed() {
     await open('alice', 50)
     const bought = await buy(alice, 50)
-    const next = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
+    const next = await rekey()
     await bank.openAccount(next.certificate)
     return { bought, ...next }
   }
+
+  it('a holder with a new key pays for a lost token behind those of a stranger', async () => {
+    for (const [name, money] of Object.entries({ first: 1_000, second: 2, alice: 1 })) await open(name, money)
+    const bought = await Promise.all([buy(userKey('first'), 1_000), buy(userKey('second'), 2), buy(alice, 1)])
+    expect(bought[2].tokens).toMatchObject([{ index: 2 }])
+    await restart(createMemoryDatabase())
+    const { certificate, key } = await rekey()
+    await bank.openAccount(certificate)
+    await bank.deposit(toHex(key.publicKey), createAmount(1n), 'again')
+    for (const [name, money] of Object.entries({ first: 1_000, second: 2 })) await open(name, money)
+    await expect(buy(key, 1)).rejects.toMatchObject({ code: 'insufficient_funds' })
+  })
+
+  it('a deposit that is booked again for a replaced key pays for its lost tokens', async () => {
+    await open('alice', 0)
+    const copy = store.snapshot()
+    await open('alice', 50)
+    await buy(alice, 50)
+    await restart(copy)
+    await bank.openAccount((await rekey()).certificate)
+    await bank.deposit(toHex(alice.publicKey), createAmount(50n), 'for user alice')
+    await expect(buy(alice, 50)).rejects.toMatchObject({ code: 'insufficient_funds' })
+  })
+
+  it('lost tokens that are found after a change of key are paid by the heir', async () => {
+    await open('alice', 50)
+    const copy = store.snapshot()
+    await buy(alice, 50)
+    // the first recovery runs without `formerKeys`
+    const seed = seedOfName('next key')
+    const own = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
+    admit(net, own.certificate, 1n)
+    const configure = (config: Record<string, unknown>): void => {
+      writeHome(net, 'bank', { key: 'next.json', ...config })
+      writeKeyFile(path.join(folder, 'next.json'), seed)
+      fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(own.certificate))
+    }
+    configure({})
+    await restart(copy)
+    const { certificate, key } = await rekey()
+    await bank.openAccount(certificate)
+    configure({ formerKeys: [{ key: 'key.json', upTo: 1 }] })
+    await restart(copy)
+    expect(await bank.ordersOf(alice.publicKey)).toMatchObject([{ count: 50 }])
+    await expect(buy(key, 50)).rejects.toMatchObject({ code: 'insufficient_funds' })
+  })
 
   it('a refund buys tokens only once', async () => {
     const { bought, certificate, key } = await rekeyed()

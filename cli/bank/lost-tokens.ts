@@ -16,12 +16,16 @@ import type { Issued } from './store.ts'
 
 type Share = Omit<Issued['shares'][number], 'order'>
 
-/** Finds shares of these holders among the unassigned tokens, and puts the tokens' signatures into `issued`. */
+/**
+ * Finds shares of these holders among the unassigned tokens, and puts the tokens' signatures into `issued`. Among the
+ * tokens of strangers, it may try only one in `stepMax`.
+ */
 async function findShares(
   { books }: Context,
   { record: { record }, shares, signatures }: Issued,
   accounts: readonly AccountId[],
   key: SigningKey,
+  stepMax: number,
 ): Promise<Share[]> {
   const { network, signer: bank, number: publication, value, issuedAt, payBy, expiry, hashes } = record
   const shared = { bank, publication, value, issuedAt, payBy, expiry }
@@ -51,7 +55,7 @@ async function findShares(
       if (!holder) {
         // tokens of somebody without an account; with many accounts, only some tokens of each larger share are tried
         at += step
-        step = Math.min(2 * step, holders.length)
+        step = Math.min(2 * step, stepMax)
         continue
       }
       let [start, end] = [at, at + 1]
@@ -92,7 +96,7 @@ export function claimLostTokens(context: Context, opened?: readonly AccountId[],
       // the search skips tokens after those of a stranger, so each share that is found may uncover the next
       for (let among = opened ?? all; ; among = all) {
         const issued = context.tokens.publication(publication)!
-        const found = await findShares(context, issued, among, key)
+        const found = await findShares(context, issued, among, key, among === all ? all.length : 1)
         if (found.length === 0) break
         await context.books.run(() => claimShares(context, issued, found, isRecovery))
       }
@@ -147,7 +151,10 @@ async function claimShares(
     if (paid) {
       const occasion = { reference: `${account}/${order}`, time: Date.now(), amount: createAmount(amount) }
       draft.mustPost(lostPriceEvent(occasion, 'tokens'))
-    } else debts.set(account, (debts.get(account) ?? 0n) + amount)
+    } else {
+      const debtor = context.accounts.heirOf(account)
+      debts.set(debtor, (debts.get(debtor) ?? 0n) + amount)
+    }
     draft.add(...tokens.putOrder({ entry: 0, ...paid, ...share, order, amount, publication, refusal: undefined }))
     return { ...share, order }
   })
