@@ -33,7 +33,8 @@ export class MemberTable {
     entries.set(this.#genesis.authority.peerId, { role: 'authority', name: 'authority', notAfter: always })
     for (const { name, role, endedFrom, certificates } of listMembers(state)) {
       if ((role !== 'bank' && role !== 'auditor') || endedFrom !== 0) continue
-      for (const { publicKey, deadFrom, notAfter } of certificates)
+      // a key keeps the certificate that lasts longest, which need not be its newest
+      for (const { publicKey, deadFrom, notAfter } of [...certificates].sort((a, b) => a.notAfter - b.notAfter))
         if (deadFrom === 0) entries.set(peerIdOf(publicKey), { role, name, notAfter })
     }
     this.#entries = entries
