@@ -5,8 +5,8 @@ import { MupibError } from '../../proto/errors.ts'
 import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
-import type { Role } from '../../proto/records.ts'
-import type { Members } from './members.ts'
+import type { CertificateFacts, Role } from '../../proto/records.ts'
+import { certificatesFor, type Members } from './members.ts'
 
 /** A party of a network: what it signs with, and the roots that certify others. */
 export interface Identity {
@@ -45,6 +45,20 @@ export class CertificateChecks {
     return this.#valid(this.#known.get(fingerprint) ?? this.#parse(der, fingerprint), roles, now)
   }
 
+  /**
+   * Does the same for somebody who asks for something. Banks and auditors are known by name, so their keys must be on
+   * the ledger: a certificate alone is only an application.
+   */
+  checkCaller(der: Uint8Array, roles: readonly Role[], now: number): Certificate {
+    const caller = this.check(der, roles, now)
+    if (this.#admitted(caller)?.length === 0)
+      throw new MupibError('not_admitted', `the ledger does not know this key of ${caller.name}`, {
+        field: 'certificate',
+        hint: 'have it admitted: mupib authority admit CERTIFICATE',
+      })
+    return caller
+  }
+
   /** Returns whether a certificate, as `certificateToText` encodes it, has been read before and is cheap to check. */
   knows(text: unknown): boolean {
     return typeof text === 'string' && this.#known.has(sha256Hex(Buffer.from(text, 'base64')))
@@ -56,11 +70,11 @@ export class CertificateChecks {
       throw new MupibError('wrong_role', `${name} is ${role} where ${roles.join(' or ')} may act`, {
         field: 'certificate',
       })
-    this.#checkMember(facts.fingerprint, role, name)
+    this.#checkAlive(certificate)
     if (now !== undefined && (now < facts.notBefore || now > facts.notAfter))
       throw new MupibError('certificate_dead', `the certificate of ${name} is not valid now`, {
         field: 'certificate',
-        hint: 'have it renewed: mupib authority issue NAME --public-key KEY',
+        hint: 'have it renewed: mupib authority renew NAME, or for users and vendors: issue NAME --public-key KEY',
       })
     return certificate
   }
@@ -80,14 +94,22 @@ export class CertificateChecks {
     }
   }
 
+  /** Returns the ledger's certificates for the key of a bank or an auditor; undefined for others. */
+  #admitted({ role, name, facts }: Certificate): CertificateFacts[] | undefined {
+    const member = role === 'bank' || role === 'auditor' ? this.#members?.named(role, name) : undefined
+    return member && certificatesFor(member, facts.publicKey)
+  }
+
   /**
-   * A member that has ended stays out, whichever certificate it shows. The ledger may know a renewed certificate
-   * before this party does.
+   * A revoked key and a member that has ended stay out, whichever certificate they show. The ledger may know a new
+   * certificate of a service before this party does.
    */
-  #checkMember(fingerprint: Digest, role: Role, name: string): void {
-    if (!this.#members) return
-    const member = role === 'bank' || role === 'auditor' ? this.#members.named(role, name) : undefined
-    if (this.#members.isDead(fingerprint) || member?.hasEnded)
+  #checkAlive(certificate: Certificate): void {
+    const members = this.#members
+    if (!members) return
+    const { role, name, facts } = certificate
+    const ofKey = [facts, ...(this.#admitted(certificate) ?? [])]
+    if (ofKey.some(({ fingerprint }) => members.isDead(fingerprint)) || members.find(role, name)?.hasEnded)
       throw new MupibError('certificate_dead', `the certificate of ${name} was revoked`, { field: 'certificate' })
   }
 

@@ -20,8 +20,8 @@ export const shopBugs: readonly PlantedBug[] = [
     'tills and auditors go on serving a user who was revoked',
     change(
       'cli/shared/identity.ts',
-      'if (this.#members.isDead(fingerprint) ||',
-      "if ((this.#members.isDead(fingerprint) && !(role === 'user' && BUG)) ||",
+      '=> members.isDead(fingerprint))',
+      "=> members.isDead(fingerprint) && !(role === 'user' && BUG))",
     ),
   ),
   bug(
