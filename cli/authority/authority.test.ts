@@ -78,21 +78,11 @@ it('no user gets a certificate for the key of a member, admitted or not, or the 
     const options = { role, out: join(folder, name), days: 1, ...(key && { publicKey: toHex(key) }) }
     return readOwnCertificate((await issue({ dir: network.dir }, name, options)).file!).facts.publicKey
   }
-  const { members, validators } = openAuthorityHome({ dir: network.dir }).genesis
-  for (const key of [members[0]!.certificate.publicKey, validators[0]!.publicKey, await issued('auditor', 'coming')])
+  const { members, validators, authority } = openAuthorityHome({ dir: network.dir }).genesis
+  const inGenesis = [members[0]!.certificate, validators[0]!, authority].map(({ publicKey }) => publicKey)
+  for (const key of [...inGenesis, await issued('auditor', 'coming')])
     await expect(issued('user', 'mallory', key)).rejects.toEqual(withCode('conflict'))
   await expect(issued('auditor', 'late', await issued('user', 'early'))).rejects.toEqual(withCode('conflict'))
-})
-
-it('revoke takes the name of a user or a vendor that has one certificate', async () => {
-  const issued = (role: 'user' | 'vendor', out: string) =>
-    issue({ dir: network.dir }, 'bo', { role, out: join(folder, out), days: 1 })
-  await expect(revokes('bo')).rejects.toEqual(withCode('not_found'))
-  await issued('user', 'one')
-  // no validator runs here
-  await expect(revokes('bo')).rejects.toEqual(withCode('unreachable'))
-  await issued('vendor', 'two')
-  await expect(revokes('bo')).rejects.toEqual(withCode('usage'))
 })
 
 it('R5: a record is not kept for a number that another command has just had decided', () => {
@@ -123,10 +113,9 @@ describe('revoke refuses what it would have no effect on', () => {
     await expect(revokes(file!)).rejects.toEqual(withCode('wrong_role'))
   })
 
-  it('a fingerprint that no member has, and a certificate of another network', async () => {
+  it('a certificate of another network', async () => {
     const foreign = await writeSoloNetwork(join(folder, 'foreign'))
     const { file } = await issue({ dir: foreign.dir }, 'alice', { role: 'user', out: join(folder, 'alice'), days: 1 })
-    await expect(revokes('ab'.repeat(32))).rejects.toEqual(withCode('not_found'))
     await expect(revokes(file!)).rejects.toEqual(withCode('bad_certificate'))
   })
 })

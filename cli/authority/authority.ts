@@ -13,9 +13,9 @@ import { limits } from '../../proto/limits.ts'
 import { isName, type Role } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
 import { parsePublicKey, statOf, writeAtomic, writeKeyFile } from '../shared/files.ts'
-import { type Decision, decide, type Request } from './decide.ts'
+import { type Decision, type Request, type Waiting, withLedger } from './decide.ts'
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
-import { knownMembers, memberNamed } from './members.ts'
+import { admittedFor, knownMembers, memberNamed } from './members.ts'
 import { readPending, revokedCertificates } from './records.ts'
 import { checkOwner, issuedFor, issuedTo, keepIssued, keepOwner, keptRoles, keysOf, replacedBy } from './users.ts'
 
@@ -23,11 +23,7 @@ const dayMs = 86_400_000
 /** A new certificate starts a little in the past, so that clocks that are behind accept it at once. */
 const backdatedMs = 300_000
 
-export interface Asking extends AuthorityPlace {
-  /** How long to wait for the ledger. */
-  readonly limitMs: number
-  readonly progress: (line: string) => void
-}
+export interface Asking extends AuthorityPlace, Waiting {}
 
 export interface Decided {
   readonly record: string
@@ -57,44 +53,68 @@ export async function revoke(
   const home = openAuthorityHome(asking)
   if (Buffer.byteLength(reason) > limits.reasonBytes || /\p{Cc}/u.test(reason))
     throw new MupibError('usage', `a reason is at most ${limits.reasonBytes} bytes, without control characters`)
-  const revokeOne = (certificate: Digest): Promise<Decision> => {
-    const request: Request = {
-      record: { kind: 'revocation', certificate, reason },
-      certificate: undefined,
-      isMetBy: record => record.kind === 'revocation' && record.certificate === certificate,
+  if (home.genesis.validators.some(({ name }) => name === named)) throw validatorError(named)
+  const given = givenByFile(home, named)
+  return withLedger(home, asking, async decide => {
+    const revokeOne = (certificate: Digest): Promise<Decision> =>
+      decide({
+        record: { kind: 'revocation', certificate, reason },
+        certificate: undefined,
+        isMetBy: record => record.kind === 'revocation' && record.certificate === certificate,
+      })
+    // a member's key ends only with a certificate that the ledger knows
+    const found = given ? onLedger(home, given) : givenByName(home, named)
+    const revokeOthers = async (): Promise<void> => {
+      for (const other of othersAlive(home, found)) await revokeOne(other)
     }
-    return decide(home, request, asking.limitMs, asking.progress)
-  }
-  const found = revocable(home, named)
-  const { fingerprint } = found.facts
-  for (const other of othersAlive(home, found)) await revokeOne(other)
-  return { certificate: fingerprint, reason, ...decided(await revokeOne(fingerprint)) }
+    await revokeOthers()
+    const { fingerprint } = found.facts
+    const decision = await revokeOne(fingerprint)
+    // one may have been issued meanwhile; from now on none is
+    await revokeOthers()
+    return { certificate: fingerprint, reason, ...decided(decision) }
+  })
+}
+
+function onLedger(home: AuthorityHome, given: Certificate): Certificate {
+  const admitted = admittedFor(home, given.facts.publicKey)
+  return admitted.find(({ facts }) => facts.fingerprint === given.facts.fingerprint) ?? admitted.at(-1) ?? given
 }
 
 /** Returns the other certificates for the key of a user or a vendor. The ledger itself knows those of members. */
 function othersAlive(home: AuthorityHome, { role, name, facts }: Certificate): Digest[] {
   const kept = keptRoles.find(candidate => candidate === role)
-  const others = (kept ? issuedFor(home, kept, name, facts.publicKey) : []).map(other => other.facts.fingerprint)
-  const left = new Set([facts.fingerprint, ...(others.length > 1 ? revokedCertificates(home) : [])])
-  return others.filter(other => !left.has(other))
+  const all = (kept ? issuedFor(home, kept, name, facts.publicKey) : []).map(other => other.facts.fingerprint)
+  const others = all.filter(other => other !== facts.fingerprint)
+  const revoked = new Set(others.length > 0 ? revokedCertificates(home) : [])
+  return others.filter(other => !revoked.has(other))
 }
 
-/** Returns the certificate to revoke. Refuses a revocation that would have no effect, so that nobody relies on it. */
-function revocable(home: AuthorityHome, named: string): Certificate {
-  if (/^[0-9a-f]{64}$/.test(named)) {
+const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text)
+
+/** Reads the certificate to revoke, if a file is meant. Refuses what a revocation cannot end, or must not. */
+function givenByFile(home: AuthorityHome, named: string): Certificate | undefined {
+  if (isFingerprint(named) || (isName(named) && !named.endsWith('.pem') && !statOf(named)?.isFile())) return undefined
+  const certificate = readCertificate(named)
+  checkIssued(home, certificate, named)
+  if (certificate.role === 'validator') throw validatorError(certificate.name)
+  if (certificate.role === 'authority')
+    throw new MupibError(
+      'wrong_role',
+      `${named} is the authority's own: nobody could be admitted or revoked afterwards`,
+    )
+  return certificate
+}
+
+/** Returns the certificate to revoke for a name or a fingerprint. */
+function givenByName(home: AuthorityHome, named: string): Certificate {
+  if (isFingerprint(named)) {
     const all = knownMembers(home).flatMap(member => member.certificates)
     const known = all.find(({ facts }) => facts.fingerprint === named)
     if (known) return known
     throw new MupibError('not_found', `no member has a certificate ${named}`, {
       hint: 'name the certificate of a vendor or a user by its file',
     })
-  }
-  if (home.genesis.validators.some(({ name }) => name === named)) throw validatorError(named)
-  if (statOf(named)?.isFile() || !isName(named) || named.endsWith('.pem')) {
-    const certificate = readCertificate(named)
-    checkIssued(home, certificate, named)
-    if (certificate.role === 'validator') throw validatorError(certificate.name)
-    return certificate
   }
   const issued = keptRoles.flatMap(role => issuedTo(home, role, named))
   const isMember = knownMembers(home).some(({ name }) => name === named)
@@ -151,9 +171,11 @@ export async function admit(
         hint: 'name and role are those of the certificate',
       })
   const memberRole = memberRoleOf(role)
-  const before = knownMembers(home).find(member => member.name === name && member.role === 'bank' && role === 'bank')
-  const tokenValue = readTokenValue(memberRole, options.tokenValue ?? before?.tokenValue.toString())
-  const decision = await decide(home, admission(certificate, memberRole, tokenValue), asking.limitMs, asking.progress)
+  const decision = await withLedger(home, asking, decide => {
+    const before = knownMembers(home).find(member => member.name === name && member.role === 'bank' && role === 'bank')
+    const tokenValue = readTokenValue(memberRole, options.tokenValue ?? before?.tokenValue.toString())
+    return decide(admission(certificate, memberRole, tokenValue))
+  })
   return { name, role, certificate: certificate.facts.fingerprint, ...decided(decision) }
 }
 
@@ -193,14 +215,15 @@ export async function end(
   name: string,
 ): Promise<Decided & { readonly name: string; readonly role: string }> {
   const home = openAuthorityHome(asking)
-  const { role, tokenValue, certificates } = memberNamed(home, name)
-  const request: Request = {
-    record: { kind: 'membership', action: 'end', name, role, certificate: certificates[0]!.facts, tokenValue },
-    certificate: undefined,
-    isMetBy: record => record.kind === 'membership' && record.action === 'end' && record.name === name,
-  }
-  const decision = await decide(home, request, asking.limitMs, asking.progress)
-  return { name, role, ...decided(decision) }
+  return withLedger(home, asking, async decide => {
+    const { role, tokenValue, certificates } = memberNamed(home, name)
+    const decision = await decide({
+      record: { kind: 'membership', action: 'end', name, role, certificate: certificates[0]!.facts, tokenValue },
+      certificate: undefined,
+      isMetBy: record => record.kind === 'membership' && record.action === 'end' && record.name === name,
+    })
+    return { name, role, ...decided(decision) }
+  })
 }
 
 /** Throws `certificate_dead` if one of the certificates of a key is revoked, or about to be. */
@@ -214,6 +237,15 @@ function checkUnrevoked(home: AuthorityHome, ofKey: readonly Certificate[]): voi
   throw new MupibError('certificate_dead', `the key of ${name} was revoked: a renewal would bring it back to life`, {
     hint: `give it a new key: mupib authority issue ${name} --role ${role} --out NEW${admit}`,
   })
+}
+
+/** A renewal may replace the member's certificate, and no other file. Throws `usage`, `bad_certificate`. */
+function checkPlaceFor(name: string, file: string): void {
+  const hint = 'name another file with --out'
+  if (!statOf(dirname(file))?.isDirectory())
+    throw new MupibError('usage', `there is no folder ${dirname(file)}`, { hint })
+  if (statOf(file) && readCertificate(file).name !== name)
+    throw new MupibError('usage', `${file} is not the certificate of ${name}`, { hint })
 }
 
 export interface RenewOptions {
@@ -240,34 +272,31 @@ export async function renew(
   }
 > {
   const home = openAuthorityHome(asking)
-  const { role, tokenValue, certificates } = memberNamed(home, name)
-  const earlier = certificates.at(-1)!
-  checkUnrevoked(
-    home,
-    certificates.filter(({ facts }) => bytesEqual(facts.publicKey, earlier.facts.publicKey)),
-  )
-  if (options.out !== undefined && !statOf(dirname(options.out))?.isDirectory())
-    throw new MupibError('usage', `there is no folder ${dirname(options.out)}`, {
-      hint: 'name another file with --out',
+  if (options.out !== undefined) checkPlaceFor(name, options.out)
+  const decision = await withLedger(home, asking, async decide => {
+    const { role, tokenValue, certificates } = memberNamed(home, name)
+    const earlier = certificates.at(-1)!
+    const ofKey = admittedFor(home, earlier.facts.publicKey)
+    checkUnrevoked(home, ofKey)
+    const now = Date.now()
+    const renewed = await renewCertificate(earlier, {
+      issuer: home.root,
+      issuerKey: home.key,
+      notBefore: now - backdatedMs,
+      notAfter: now + options.days * dayMs,
     })
-  const now = Date.now()
-  const renewed = await renewCertificate(earlier, {
-    issuer: home.root,
-    issuerKey: home.key,
-    notBefore: now - backdatedMs,
-    notAfter: now + options.days * dayMs,
+    return decide({
+      ...admission(renewed, role, tokenValue),
+      // an interrupted renewal has already made a certificate, which will do as well
+      isMetBy: record =>
+        ofKey.length > 1 &&
+        record.kind === 'membership' &&
+        record.action === 'admit' &&
+        record.certificate.fingerprint === earlier.facts.fingerprint,
+    })
   })
-  const request: Request = {
-    ...admission(renewed, role, tokenValue),
-    // an interrupted renewal has already made a certificate, which will do as well
-    isMetBy: record =>
-      record.kind === 'membership' &&
-      record.action === 'admit' &&
-      record.name === name &&
-      bytesEqual(record.certificate.publicKey, earlier.facts.publicKey),
-  }
-  const decision = await decide(home, request, asking.limitMs, asking.progress)
-  const certificate = decision.certificate ?? renewed
+  const certificate = decision.certificate!
+  const { role } = certificate
   const file = options.out ?? join(home.folder, `${name}-${certificate.facts.fingerprint.slice(0, 12)}.pem`)
   writeAtomic(file, certificateToPem(certificate))
   const afterwards = `put it in the place of the ${role}'s certificate.pem, and start the ${role} again`
@@ -315,7 +344,8 @@ export async function issue(
   const now = Date.now()
   const kept = keptRoles.find(candidate => candidate === role)
   checkOwner(home, role, name, key)
-  if (kept) checkUnrevoked(home, issuedFor(home, kept, name, key))
+  const checkAlive = (): void => checkUnrevoked(home, kept ? issuedFor(home, kept, name, key) : admittedFor(home, key))
+  checkAlive()
   const replaced = kept ? replacedBy(home, kept, name, key) : []
   const certificate = await issueCertificate({
     issuer: home.root,
@@ -327,10 +357,13 @@ export async function issue(
     notBefore: now - backdatedMs,
     notAfter: now + days * dayMs,
   })
-  if (kept) keepIssued(home, kept, certificate)
-  else keepOwner(home, certificate)
+  // the key comes first: once it is registered, it has replaced the earlier ones
   mkdirSync(out, { recursive: true, mode: 0o700 })
   if (publicKey === undefined) writeKeyFile(keyFile, seed)
+  if (kept) keepIssued(home, kept, certificate)
+  else keepOwner(home, certificate)
+  // a revocation that has begun meanwhile may have missed this certificate
+  checkAlive()
   writeAtomic(certificateFile, certificateToPem(certificate))
   const { fingerprint } = certificate.facts
   const revoked = new Set(replaced.length > 0 ? revokedCertificates(home) : [])

@@ -1,41 +1,64 @@
+// The authority's commands against a ledger, and what a bank makes of their results.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { derToPem } from '../../proto/pem.ts'
+import { decodeRecord } from '../../proto/records.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
+import { Bank } from '../bank/bank.ts'
+import { openBankHome } from '../bank/home.ts'
+import { bankOperations } from '../bank/operations.ts'
+import { createBankServer } from '../bank/service.ts'
+import { identityOf, readOwnCertificate } from '../shared/actor-home.ts'
 import { writeKeyFile } from '../shared/files.ts'
-import { userKey } from '../testing/homes.ts'
-import { issue, revoke } from './authority.ts'
-import { openAuthorityHome } from './home.ts'
-import { revokedCertificates } from './records.ts'
+import { signedCall } from '../shared/http.ts'
+import { CertificateChecks, type Identity } from '../shared/identity.ts'
+import { Members } from '../shared/members.ts'
+import { openAccount } from '../testing/bank.ts'
+import { userKey, writeHome } from '../testing/homes.ts'
+import { admit, end, issue, renew, revoke } from './authority.ts'
 
-/** Returns a network with the authority's folder. */
-async function start(): Promise<TestNetwork> {
+async function start() {
   const net = await createTestNetwork()
   onTestFinished(() => net.close())
   const folder = path.join(net.dir, 'authority')
   fs.mkdirSync(folder)
   writeKeyFile(path.join(folder, 'key.json'), seedOfName('authority'))
   fs.writeFileSync(path.join(folder, 'certificate.pem'), derToPem(net.genesis.roots[0]!.der))
-  return net
+  const asking = { dir: net.dir, limitMs: 20_000, progress: () => {} }
+  let outs = 0
+  const issued = async (name: string, role: 'user' | 'auditor' | 'bank', key: Uint8Array) => {
+    const out = path.join(net.dir, `out-${++outs}`)
+    const { file, certificate } = await issue(asking, name, { role, days: 1, out, publicKey: toHex(key) })
+    return { file: file!, fingerprint: certificate! }
+  }
+  /** Copies the authority's folder; the result puts the copy back. */
+  const copy = () => {
+    fs.cpSync(folder, `${folder}.old`, { recursive: true })
+    return () => {
+      fs.rmSync(folder, { recursive: true })
+      fs.renameSync(`${folder}.old`, folder)
+    }
+  }
+  return { net, folder, asking, issued, copy }
 }
 
-it("revokes every certificate of a user's key", async () => {
-  const net = await start()
-  const options = { role: 'user', days: 1, publicKey: toHex(userKey('alice').publicKey) } as const
-  const issued = (out: string) => issue({ dir: net.dir }, 'alice', { ...options, out: path.join(net.dir, out) })
-  const certificates = [(await issued('first')).certificate, (await issued('renewed')).certificate]
-  await revoke({ dir: net.dir, limitMs: 30_000, progress: () => {} }, 'alice', 'stolen')
-  expect(revokedCertificates(openAuthorityHome({ dir: net.dir })).sort()).toEqual(certificates.sort())
-  await expect(issued('revived')).rejects.toMatchObject({ code: 'certificate_dead' })
-})
+/** Returns what every bank, auditor and till knows. */
+function membersOn({ genesis, ledger }: TestNetwork): Members {
+  const members = new Members(genesis)
+  for (const { digest } of ledger.order) {
+    const { record } = decodeRecord(ledger.records.get(digest)!)
+    if (record.kind === 'revocation' || record.kind === 'membership')
+      if (record.number <= ledger.head(record.kind, record.signer, undefined).number) members.apply(record)
+  }
+  return members
+}
 
-it('keeps a record that an interrupted command left if it is the last of its sequence, whoever denies it', async () => {
-  const net = await start()
-  const revokeBank = () => revoke({ dir: net.dir, limitMs: 30_000, progress: () => {} }, 'bank', 'stolen')
-
-  // the ledger decides the record, and the command ends without hearing so
+/** The ledger decides the record; the command ends without hearing so. */
+async function interrupted(net: TestNetwork, command: () => Promise<unknown>): Promise<void> {
   for (const validator of net.validators)
     validator.script = (frame, reply) => {
       if (frame.type !== 'submit') return false
@@ -43,13 +66,179 @@ it('keeps a record that an interrupted command left if it is the last of its seq
       reply({ type: 'error', code: 'bad_input', message: 'no', hint: undefined })
       return true
     }
-  await expect(revokeBank()).rejects.toMatchObject({ code: 'bad_input' })
+  await expect(command()).rejects.toMatchObject({ code: 'bad_input' })
+  for (const validator of net.validators) validator.script = undefined
+}
 
+/** A bank that serves as `bank serve` does; `drain` has a caller move the auditor's 1000 to a vendor. */
+async function serveBank(net: TestNetwork) {
+  const home = openBankHome(writeHome(net, 'bank'))
+  const bank = await Bank.open({ home })
+  const checks = new CertificateChecks(home.roots, home.members)
+  const server = createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks })
+  const base = await server.listen({ port: 0, host: '127.0.0.1' })
+  onTestFinished(async () => {
+    await server.close()
+    await bank.close()
+  })
+  await openAccount(bank, net, 'auditor', 'auditor', 1_000, keyOf('auditor'))
+  const fence = await openAccount(bank, net, 'vendor', 'fence')
+  const drain = async (key: Identity['key'], file: string): Promise<bigint> => {
+    const certificate = readOwnCertificate(file)
+    const identity = { network: home.network, roots: home.roots, key, certificate }
+    const heading = { network: home.network, signer: certificate.facts.fingerprint, time: Date.now() }
+    const parts = { payload: digestOfName('nothing'), bank: 'bank', payee: fence.key.publicKey, amount: 1_000n }
+    const transfers = [statementToJson(signStatement({ kind: 'transfer', ...heading, ...parts }, key))]
+    const caller = { identity, checks: new CertificateChecks(home.roots) }
+    await signedCall(caller, { base, role: 'bank', name: 'bank' }, 'POST', '/transfers', { transfers }).catch(error =>
+      expect(['certificate_dead', 'not_admitted']).toContain(error.code),
+    )
+    return bank.account(toHex(fence.key.publicKey)).balance
+  }
+  return { members: home.members, drain }
+}
+
+it("a revoked auditor's key gets nothing at the bank under a certificate that is not on the ledger", async () => {
+  const { net, asking, issued } = await start()
+  const { members, drain } = await serveBank(net)
+  const spare = await issued('auditor', 'auditor', keyOf('auditor').publicKey)
+  const { certificate } = await revoke(asking, 'auditor', 'stolen')
+  await vi.waitFor(() => expect(members.isDead(certificate)).toBe(true))
+  expect(await drain(keyOf('auditor'), spare.file)).toBe(0n)
+})
+
+it("a key that was never admitted cannot spend the auditor's account", async () => {
+  const { net, issued } = await start()
+  const { drain } = await serveBank(net)
+  const applicant = await issued('auditor', 'auditor', keyOf('applicant').publicKey)
+  expect(await drain(keyOf('applicant'), applicant.file)).toBe(0n)
+})
+
+it("no certificate is issued for a member's revoked key", async () => {
+  const { asking, issued } = await start()
+  await revoke(asking, 'auditor', 'stolen')
+  await expect(issued('auditor', 'auditor', keyOf('auditor').publicKey)).rejects.toMatchObject({
+    code: 'certificate_dead',
+  })
+})
+
+it("revoking a member's key by a certificate that is not on the ledger ends the key", async () => {
+  const { net, asking, issued } = await start()
+  const spare = await issued('auditor', 'auditor', keyOf('auditor').publicKey)
+  await revoke(asking, spare.file, 'stolen')
+  const members = membersOn(net)
+  expect(members.validOf(members.named('auditor', 'auditor'), Date.now())).toEqual([])
+})
+
+it('the authority does not revoke itself, after which it could never revoke anybody', async () => {
+  const { folder, asking } = await start()
+  await expect(revoke(asking, path.join(folder, 'certificate.pem'), 'slip')).rejects.toMatchObject({
+    code: 'wrong_role',
+  })
+})
+
+it('after an interrupted admit, revoke does not take a name for the replaced key', async () => {
+  const { net, asking, issued } = await start()
+  const next = await issued('auditor', 'auditor', keyOf('second key').publicKey)
+  await interrupted(net, () => admit(asking, next.file, {}))
+  await expect(revoke(asking, 'auditor', 'stolen')).rejects.toThrow('auditor has had several keys')
+  await revoke(asking, next.fingerprint, 'stolen')
+  expect(membersOn(net).isDead(next.fingerprint)).toBe(true)
+})
+
+it('after an interrupted admit, renew renews the present key and not the replaced one', async () => {
+  const { net, asking, issued } = await start()
+  const next = await issued('auditor', 'auditor', keyOf('second key').publicKey)
+  await interrupted(net, () => admit(asking, next.file, {}))
+  const { file } = await renew(asking, 'auditor', { days: 730, out: next.file })
+  const { facts } = readOwnCertificate(file)
+  expect(toHex(facts.publicKey)).toBe(toHex(keyOf('second key').publicKey))
+  expect(facts.fingerprint).not.toBe(next.fingerprint)
+})
+
+it('with an old copy, revoke does not take a name for the replaced key', async () => {
+  const { net, asking, issued, copy } = await start()
+  const restore = copy()
+  const next = await issued('auditor', 'auditor', keyOf('second key').publicKey)
+  await admit(asking, next.file, {})
+  restore()
+  await expect(revoke(asking, 'auditor', 'stolen')).rejects.toThrow('auditor has had several keys')
+  await revoke(asking, next.fingerprint, 'stolen')
+  expect(membersOn(net).isDead(next.fingerprint)).toBe(true)
+})
+
+it('with an old copy, a member that was admitted later can be ended', async () => {
+  const { asking, issued, copy } = await start()
+  const restore = copy()
+  const late = await issued('late', 'auditor', keyOf('late').publicKey)
+  await admit(asking, late.file, {})
+  restore()
+  await expect(end(asking, 'late')).resolves.toMatchObject({ name: 'late' })
+})
+
+it("with an old copy, a user's later certificate can be revoked by its file after the first was", async () => {
+  const { net, asking, issued, copy } = await start()
+  await issued('alice', 'user', userKey('alice').publicKey)
+  const restore = copy()
+  const renewed = await issued('alice', 'user', userKey('alice').publicKey)
+  restore()
+  await revoke(asking, 'alice', 'stolen')
+  // the thief goes on with the renewed one, so the operator names that
+  await expect(revoke(asking, renewed.file, 'stolen')).resolves.toBeDefined()
+  expect(membersOn(net).isDead(renewed.fingerprint)).toBe(true)
+})
+
+it('a renewal that is issued while revoke runs does not outlive it', async () => {
+  const { net, asking, issued } = await start()
+  await issued('alice', 'user', userKey('alice').publicKey)
+  const revoking = revoke(asking, 'alice', 'stolen')
+  const renewed = await issued('alice', 'user', userKey('alice').publicKey).catch(() => undefined)
+  await revoking
+  expect(renewed === undefined || membersOn(net).isDead(renewed.fingerprint)).toBe(true)
+})
+
+it('an issue that failed does not replace the key that the user has', async () => {
+  const { net, asking, issued } = await start()
+  await issued('alice', 'user', userKey('alice').publicKey)
+  const out = path.join(net.genesisFile, 'alice-new')
+  await expect(issue(asking, 'alice', { role: 'user', days: 1, out })).rejects.toThrow()
+  await expect(issued('alice', 'user', userKey('alice').publicKey)).resolves.toBeDefined()
+})
+
+it("renew --out does not overwrite a key or somebody else's certificate", async () => {
+  const { net, asking } = await start()
+  const out = path.join(writeHome(net, 'bank'), 'key.json')
+  const before = fs.readFileSync(out, 'utf8')
+  await renew(asking, 'bank', { days: 1, out }).catch(() => {})
+  expect(fs.readFileSync(out, 'utf8')).toBe(before)
+})
+
+it("revokes every certificate of a user's key", async () => {
+  const { net, asking, issued } = await start()
+  const renewed = () => issued('alice', 'user', userKey('alice').publicKey)
+  const certificates = [await renewed(), await renewed()]
+  await revoke(asking, 'alice', 'stolen')
+  expect(certificates.map(({ fingerprint }) => membersOn(net).isDead(fingerprint))).toEqual([true, true])
+  await expect(renewed()).rejects.toMatchObject({ code: 'certificate_dead' })
+})
+
+it('revokes nothing for an unknown name or fingerprint, or a name with several keys', async () => {
+  const { net, asking, issued } = await start()
+  for (const named of ['bo', 'ab'.repeat(32)])
+    await expect(revoke(asking, named, 'stolen')).rejects.toMatchObject({ code: 'not_found' })
+  await issued('bo', 'user', userKey('bo').publicKey)
+  await issue(asking, 'bo', { role: 'vendor', days: 1, out: path.join(net.dir, 'shop') })
+  await expect(revoke(asking, 'bo', 'stolen')).rejects.toMatchObject({ code: 'usage' })
+})
+
+it('keeps a record that an interrupted command left if it is the last of its sequence, whoever denies it', async () => {
+  const { net, asking } = await start()
+  await interrupted(net, () => revoke(asking, 'bank', 'stolen'))
   for (const validator of net.validators)
     validator.script = (frame, reply) => {
       if (frame.type === 'queryRecord') reply({ type: 'received', digest: frame.digest, state: 'held' })
       return frame.type === 'queryRecord'
     }
-  await revokeBank()
+  await revoke(asking, 'bank', 'stolen')
   expect(net.ledger.order).toHaveLength(1)
 })

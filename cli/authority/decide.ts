@@ -2,12 +2,21 @@
 // proof.
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
-import type { Certificate } from '../../proto/certificates.ts'
+import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
-import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
+import { decodeRecord, type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
+import { authorityKinds } from '../shared/member-book.ts'
 import type { AuthorityHome } from './home.ts'
-import { type AuthorityRecord, dropPending, type KeptRecord, keepDecided, keepPending, readPending } from './records.ts'
+import {
+  type AuthorityRecord,
+  decidedNumbers,
+  dropPending,
+  type KeptRecord,
+  keepDecided,
+  keepPending,
+  readPending,
+} from './records.ts'
 
 type Unnumbered<T> = T extends LedgerRecord ? Omit<T, 'network' | 'signer' | 'number' | 'previous'> : never
 
@@ -68,31 +77,66 @@ async function within<T>(client: LedgerClient, limitMs: number, work: () => Prom
   }
 }
 
+/** Has the ledger decide a request. Throws its certified refusal under its own code, and `already_running`. */
+type Decide = (request: Request) => Promise<Decision>
+
+/** How a command waits for the ledger. */
+export interface Waiting {
+  readonly limitMs: number
+  readonly progress: (line: string) => void
+}
+
 /**
- * Has the ledger decide a request; first finishes a record that an interrupted command left. Throws the ledger's
- * certified refusal under its own code, `unreachable`, `timeout`, `already_running`.
+ * Brings the register up to date, and only then does the work. With what an interrupted command or an old copy of the
+ * folder has left, a name could stand for a key that was replaced. Throws `unreachable`, `timeout`.
  */
-export async function decide(
+export async function withLedger<T>(
   home: AuthorityHome,
-  request: Request,
-  limitMs: number,
-  progress: (line: string) => void,
-): Promise<Decision> {
+  { limitMs, progress }: Waiting,
+  work: (decide: Decide) => Promise<T>,
+): Promise<T> {
   const { genesis, seed, peersFile } = home
   const client = await connectLedger({ genesis, seed, peersFile })
   try {
     return await within(client, limitMs, async () => {
-      const left = readPending(home, request.record.kind)
-      if (left) {
-        const { kind, number } = left.signed.record
-        progress(`goes on with ${kind} ${number}, which was signed earlier and is not known as decided`)
-        const finished = await finishLeft(home, client, left, progress)
-        if (finished && request.isMetBy(left.signed.record)) return finished
+      const finished: Decision[] = []
+      for (const kind of authorityKinds) {
+        const left = readPending(home, kind)
+        const decision = left && (await finishLeft(home, client, left, progress))
+        if (decision) finished.push(decision)
+        await fetchMissing(home, client, kind, progress)
       }
-      return submitNew(home, client, request, progress)
+      return work(
+        async request =>
+          finished.find(({ record }) => request.isMetBy(record)) ?? submitNew(home, client, request, progress),
+      )
     })
   } finally {
     await client.close()
+  }
+}
+
+/** Fetches decided records that the register lacks, by following the sequence backwards from its head. */
+async function fetchMissing(
+  home: AuthorityHome,
+  client: LedgerClient,
+  kind: AuthorityRecord['kind'],
+  progress: (line: string) => void,
+): Promise<void> {
+  const head = await client.sequenceHead(kind)
+  const known = new Set(decidedNumbers(home, kind))
+  let lowest = 1
+  while (known.has(lowest)) lowest += 1
+  for (let { number, digest } = head; number >= lowest; number--) {
+    const [bytes, answer] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
+    if (!bytes || !answer) throw new MupibError('unreachable', `no validator shows ${kind} ${number} yet`)
+    const record = decodeRecord(bytes).record as AuthorityRecord
+    digest = record.previous
+    if (known.has(number)) continue
+    progress(`takes ${kind} ${number} from the ledger: this folder lacks it`)
+    const der = record.kind === 'membership' ? record.certificateDer : undefined
+    // signed again, because the digest does not cover the signature that came with it
+    keepDecision(home, { signed: signRecord(record, home.key), certificate: der && parseCertificate(der) }, answer)
   }
 }
 
@@ -119,6 +163,7 @@ async function finishLeft(
   progress: (line: string) => void,
 ): Promise<Decision | undefined> {
   const { record, digest } = left.signed
+  progress(`goes on with ${record.kind} ${record.number}, which was signed earlier and is not known as decided`)
   // in this order, or the record could become final in between and be taken for its own rival
   const head = await client.sequenceHead(record.kind)
   const answer = await client.lookUp(digest)

@@ -1,4 +1,5 @@
 // The members known to the authority: those in genesis, and those in its own records.
+import { bytesEqual } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { AuthorityHome } from './home.ts'
@@ -35,6 +36,12 @@ export function memberNamed(home: AuthorityHome, name: string): KnownMember {
   const member = knownMembers(home).find(known => known.name === name)
   if (member) return member
   throw new MupibError('not_found', `no member is called ${name}`, {
-    hint: "members of genesis and of this authority's own records are known here",
+    hint: `there are: ${knownMembers(home)
+      .map(known => known.name)
+      .join(', ')}`,
   })
 }
+
+/** Returns the certificates on the ledger for a key, oldest first. */
+export const admittedFor = (home: AuthorityHome, key: Uint8Array): Certificate[] =>
+  knownMembers(home).flatMap(({ certificates }) => certificates.filter(({ facts }) => bytesEqual(facts.publicKey, key)))

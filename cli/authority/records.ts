@@ -93,16 +93,19 @@ export function keepDecided(home: AuthorityHome, record: KeptRecord, proof: stri
   return `${base}.proof.json`
 }
 
-/** Returns the records of a kind in the register, oldest first. */
-function decidedRecords(home: AuthorityHome, kind: AuthorityRecord['kind']): KeptRecord[] {
+/** Returns the numbers of the records of a kind in the register, in ascending order. */
+export function decidedNumbers(home: AuthorityHome, kind: AuthorityRecord['kind']): number[] {
   const folder = decidedFolder(home)
   if (statOf(folder) === undefined) return []
   const numbers = readdirSync(folder).flatMap(name => {
     const [, of, number] = /^(\w+)-(\d+)\.json$/.exec(name) ?? []
     return of === kind ? [Number(number)] : []
   })
-  return numbers.sort((a, b) => a - b).map(number => readKept(home, join(folder, `${kind}-${number}.json`)))
+  return numbers.sort((a, b) => a - b)
 }
+
+const decidedRecords = (home: AuthorityHome, kind: AuthorityRecord['kind']): KeptRecord[] =>
+  decidedNumbers(home, kind).map(number => readKept(home, join(decidedFolder(home), `${kind}-${number}.json`)))
 
 /** Returns the memberships that this authority decided, oldest first. */
 export const decidedMemberships = (

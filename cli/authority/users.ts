@@ -10,7 +10,7 @@ import { limits } from '../../proto/limits.ts'
 import type { Role } from '../../proto/records.ts'
 import { statOf, writeAtomic } from '../shared/files.ts'
 import { type AuthorityHome, readCertificate } from './home.ts'
-import { knownMembers } from './members.ts'
+import { admittedFor } from './members.ts'
 
 /** Roles whose certificates are stored here; those of members are on the ledger. */
 export const keptRoles = ['user', 'vendor'] as const satisfies readonly Role[]
@@ -60,8 +60,8 @@ function ownerOf(home: AuthorityHome, key: Uint8Array): string | undefined {
   const file = ownerFile(home, key)
   if (statOf(file)) return readFileSync(file, 'utf8').trim()
   const isKey = ({ publicKey }: { readonly publicKey: Uint8Array }): boolean => bytesEqual(publicKey, key)
-  const member = knownMembers(home).find(({ certificates }) => certificates.some(({ facts }) => isKey(facts)))
-  if (member) return `${member.role} ${member.name}`
+  const [owner] = [...admittedFor(home, key), ...home.roots.filter(({ facts }) => isKey(facts))]
+  if (owner) return `${owner.role} ${owner.name}`
   const validator = home.genesis.validators.find(isKey)
   return validator && `validator ${validator.name}`
 }
