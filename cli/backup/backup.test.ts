@@ -16,6 +16,7 @@ import { readRunFile } from '../shared/run-file.ts'
 import { identify } from '../testing/bank.ts'
 import { writeHome } from '../testing/homes.ts'
 import { mupib } from '../testing/programs.ts'
+import { backUpParty } from './backup.ts'
 
 const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
 const processes: ChildProcess[] = []
@@ -109,3 +110,19 @@ it('copies a bank that does not run, and puts nothing over what is there', async
   const nobody = await mupib('backup', path.join(net.dir, 'none'), '--dir', net.dir)
   expect([nobody.exitCode, nobody.errors]).toEqual([2, expect.stringContaining('--dir .mupib/bank')])
 }, 100_000)
+
+it('is not misled by what a power loss has left', async () => {
+  const folder = writeHome(net, 'bank')
+  fs.writeFileSync(path.join(folder, 'run.json'), JSON.stringify({ pid: 1, http: 'http://127.0.0.1:9' }))
+  fs.mkdirSync(path.join(net.dir, 'backups', `.mupib-draft-${process.pid}`, 'left'), { recursive: true })
+  const place = path.join(net.dir, 'backups', 'wednesday')
+  expect(await backUpParty(folder, place)).toMatchObject({ running: false })
+  expect(fs.readdirSync(place)).not.toContain('left')
+})
+
+it('makes a copy that opens if the config names its own files by way of the folder above', async () => {
+  const folder = writeHome(net, 'bank', { genesis: 'genesis.json', peers: 'peers.json', key: '../bank/key.json' })
+  for (const name of ['genesis.json', 'peers.json']) fs.copyFileSync(path.join(net.dir, name), path.join(folder, name))
+  const made = await backUpParty(folder, path.join(net.dir, 'backups', 'thursday'))
+  expect(openBankHome(made.folder).name).toBe('bank')
+})

@@ -1,7 +1,7 @@
 // `backup`: copies a party's folder with its stores as they are at one moment, and the files that its config names,
 // so that the copy can start unchanged.
 import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs'
-import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
 import { readFormerKeys } from '../bank/home.ts'
 import { identityOf, openPartyHome, type PartyHome, readOwnCertificate, runningService } from '../shared/actor-home.ts'
@@ -31,8 +31,9 @@ export async function backUpParty(dir: string, to: string): Promise<BackupMade> 
   const target = resolve(to)
   if (statOf(target)) throw new MupibError('bad_input', `${target} is there already`, { hint: 'name another folder' })
   const file = resolve(dir, 'config.json')
-  const { home, files } = openAnyHome(file)
-  const top = folderAbove([file, ...files])
+  const { home, named } = openAnyHome(file)
+  const files = named.map(path => besideFile(file, path))
+  const top = folderAbove(file, named)
   const place = relative(top, dirname(file))
   try {
     const running = await makeWhole(target, async draft => {
@@ -52,17 +53,21 @@ export async function backUpParty(dir: string, to: string): Promise<BackupMade> 
 }
 
 /**
- * Returns the lowest folder that contains all these files. The copy has the same layout below it, so the config need
- * not change.
+ * Returns the highest folder through which a config's relative paths lead. The copy has the same layout below it, so
+ * the config need not change.
  */
-function folderAbove(files: readonly string[]): string {
-  let top = dirname(files[0]!)
-  while (files.some(file => relative(top, file).startsWith('..'))) top = dirname(top)
-  return top
+function folderAbove(config: string, paths: readonly string[]): string {
+  const levels = paths.map(
+    path =>
+      normalize(path)
+        .split(sep)
+        .filter(part => part === '..').length,
+  )
+  return resolve(dirname(config), '../'.repeat(Math.max(0, ...levels)))
 }
 
-/** Opens a party's home, with the files that its config names. */
-function openAnyHome(file: string): { home: PartyHome; files: readonly string[] } {
+/** Opens a party's home, with the paths of the files that its config names. */
+function openAnyHome(file: string): { home: PartyHome; named: readonly string[] } {
   const hint = 'name the own folder of a bank, an auditor or a till, such as --dir .mupib/bank'
   const config = readConfig(file, hint)
   const role = config.has('certificate') && readOwnCertificate(besideFile(file, config.text('certificate'))).role
@@ -84,21 +89,27 @@ function openAnyHome(file: string): { home: PartyHome; files: readonly string[] 
     // what only this role has is copied unchanged
     for (const name of Object.keys(readJson(file, 'bad_config') as object)) own.raw(name)
   })
-  return { home, files: named.map(path => besideFile(file, path)).filter(path => statOf(path)) }
+  return { home, named: named.filter(path => statOf(besideFile(file, path))) }
 }
 
 /** Copies the stores into a folder. Returns true if a running service did it. */
 async function takeStores(home: PartyHome, to: string): Promise<boolean> {
   const running = runningService(home.dir, home.role)
-  if (!running) {
-    await copyStores(home, to)
-    return false
-  }
+  if (running && (await takeFromService(home, running.http, to))) return true
+  await copyStores(home, to)
+  return false
+}
+
+/** Returns false if nothing answers: after a power loss, run.json may name some other process. The store's lock decides then. */
+async function takeFromService(home: PartyHome, http: string, to: string): Promise<boolean> {
   const made = copyFolder(home, process.pid)
   try {
-    await ownService(identityOf(home), running.http, copyMsMax)('POST', '/copies', { process: process.pid })
+    await ownService(identityOf(home), http, copyMsMax)('POST', '/copies', { process: process.pid })
     cpSync(made, to, { recursive: true })
     return true
+  } catch (error) {
+    if (toMupibError(error).code === 'unreachable') return false
+    throw error
   } finally {
     rmSync(made, { recursive: true, force: true })
   }

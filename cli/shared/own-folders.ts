@@ -20,6 +20,8 @@ export async function makeWhole<T>(folder: string, fill: (draft: string) => Prom
   const draft = `${drafts}${process.pid}`
   mkdirSync(dirname(folder), { recursive: true })
   removeAbandoned(drafts)
+  // in a container, every run has the same process id
+  rmSync(draft, { recursive: true, force: true })
   try {
     const filled = await fill(draft)
     for (const name of ['', ...readdirSync(draft, { recursive: true, encoding: 'utf8' })]) syncPath(join(draft, name))

@@ -1,4 +1,5 @@
 // Copies a party's stores. LevelDB's files change while they are copied, so a running service copies its own.
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { copyStore } from '../../node/storage/level-database.ts'
@@ -34,6 +35,8 @@ export function addCopyRoute(server: FastifyInstance, home: ServiceHome): void {
     const folder = copyFolder(home, fields.integer('process', 1, 2 ** 31 - 1))
     fields.end()
     removeLeft()
+    // a killed backup may have had the same process id
+    rmSync(folder, { recursive: true, force: true })
     await copyStores(home, folder)
     return {}
   })

@@ -2,7 +2,7 @@
 import real from 'node:path'
 import { process } from './process.ts'
 
-export const { basename, dirname, extname, isAbsolute, join, parse, sep } = real
+export const { basename, dirname, extname, isAbsolute, join, normalize, parse, sep } = real
 
 export const resolve = (...parts: string[]): string => real.resolve(process.cwd(), ...parts)
 export const relative = (from: string, to: string): string => real.relative(resolve(from), resolve(to))
