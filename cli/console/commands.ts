@@ -20,12 +20,15 @@ async function validatorsOf(dir: string, nodes: readonly string[]): Promise<Watc
     const { readRunFile } = await import('../shared/run-file.ts')
     return validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
   }
-  return Promise.all(
+  const asked = await Promise.all(
     nodes.map(async node => {
       const { answer, http } = await askValidator<{ name: unknown }>({ dir, http: node }, '/status')
-      return { name: String(answer.name), http: () => http }
+      return { name: String(answer.name), http }
     }),
   )
+  // names are the validators' own word, and the page looks them up by name
+  const isUnique = (name: string): boolean => asked.filter(other => other.name === name).length === 1
+  return asked.map(({ name, http }, at) => ({ name: isUnique(name) ? name : `${name}-${at + 1}`, http: () => http }))
 }
 
 /** Adds `console`. */

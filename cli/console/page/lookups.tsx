@@ -210,7 +210,10 @@ export function TokenView({ now, serial }: { now: Now; serial: string }) {
             </>,
           ])
         if (!consumed)
-          steps.push([token.state, token.state === 'expired' ? time(token.expiry) : 'nobody has spent it yet'])
+          steps.push([
+            token.state,
+            token.state === 'expired' ? time(token.expiry) : 'one validator knows of no use; that has no proof',
+          ])
         return (
           <Card title={`Token ${serial}`} note={token.state}>
             <ol class="steps">
