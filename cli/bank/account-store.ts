@@ -2,7 +2,7 @@
 
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
-import type { Certificate } from '../../proto/certificates.ts'
+import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { signatureBytes } from '../../proto/keys.ts'
@@ -179,6 +179,14 @@ export class AccountStore implements BooksView {
     const row = this.#database.get(actorKey(actorPrefixes.heir, key))
     const heir = row && this.account(toHex(row))
     return heir ? this.accountNamed(heir.role, heir.name)! : key
+  }
+
+  /** Returns all keys of whoever had this one, the newest first. */
+  keysOf(key: AccountId): AccountId[] {
+    const heir = this.heirOf(key)
+    const account = this.account(heir)
+    const replaced = account ? parseCertificate(account.certificate).replacedKeys : []
+    return [heir, ...replaced.filter(earlier => this.heirOf(earlier) === heir)]
   }
 
   putHeir(key: AccountId, heir: AccountId): WriteOp {

@@ -324,6 +324,33 @@ describe('with a key that was replaced', () => {
     await expect(buy(key, 50)).rejects.toMatchObject({ code: 'insufficient_funds' })
   })
 
+  it('lost tokens of a replaced key are paid from the money that bought them', async () => {
+    await open('alice', 0)
+    const { certificate, key } = await rekey()
+    await bank.openAccount(certificate)
+    await bank.deposit(toHex(alice.publicKey), createAmount(50n), 'standing order')
+    const copy = store.snapshot()
+    await buy(alice, 50)
+    await restart(copy)
+    const after = { old: balance(alice), faults: await faults() }
+    await bank.deposit(toHex(key.publicKey), createAmount(50n), 'new money')
+    expect({ ...after, heir: balance(key) }).toEqual({ old: 0n, faults: [], heir: 50n })
+  })
+
+  it("a replaced key does not spend the money for its heir's lost token behind a stranger's", async () => {
+    await open('alice', 0)
+    const { certificate, key } = await rekey()
+    await bank.openAccount(certificate)
+    await bank.deposit(toHex(alice.publicKey), createAmount(1n), 'standing order')
+    const copy = store.snapshot()
+    await bank.openAccount(certificate)
+    for (const [name, money] of Object.entries({ first: 1_000, second: 2 })) await open(name, money)
+    const bought = await Promise.all([buy(userKey('first'), 1_000), buy(userKey('second'), 2), buy(key, 1)])
+    expect(bought[2].tokens).toMatchObject([{ index: 2 }])
+    await restart(copy)
+    await expect(buy(alice, 1)).rejects.toMatchObject({ code: 'insufficient_funds' })
+  })
+
   it('a refund buys tokens only once', async () => {
     const { bought, certificate, key } = await rekeyed()
     const copy = store.snapshot()

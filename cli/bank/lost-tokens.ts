@@ -121,7 +121,7 @@ export async function chargeLostTokens(context: Context, holder: AccountId): Pro
   if (isDone()) return
   await context.holders.run(holder, async () => {
     if (isDone()) return
-    await claimLostTokens(context, [holder])
+    await claimLostTokens(context, context.accounts.keysOf(holder))
     await context.books.run(async () => {
       await collectDebts(context)
       await noteSearched(context, holder)
@@ -167,22 +167,24 @@ async function claimShares(
 }
 
 /**
- * Makes accounts pay what they owe for lost tokens, as far as they can, and pays them what they are owed. Call it
- * only in a turn of `books`.
+ * Makes people pay what they owe for lost tokens, from the accounts of all their keys and as far as they can, and pays
+ * them what they are owed. Call it only in a turn of `books`.
  */
 export async function collectDebts(context: Context): Promise<void> {
   const { tokens, accounts } = context
   const draft = context.draft()
-  const reference = `after entry ${accounts.lastEntry()}`
   for (const [account, debt] of await tokens.debts()) {
     if (!accounts.account(account)) continue
-    const balance = draft.balanceOf(account)
-    const left = debt > balance ? debt - balance : 0n
-    const paid = debt - left
-    const occasion = { reference, time: Date.now() }
-    if (paid > 0n) draft.mustPost(lostPriceEvent({ ...occasion, amount: createAmount(paid) }, account))
-    if (paid < 0n) draft.mustPost(lostRefundEvent({ ...occasion, amount: createAmount(-paid) }, account))
-    if (paid !== 0n) draft.add(tokens.putDebt(account, left))
+    const occasion = { reference: `after entry ${accounts.lastEntry()}, for ${account}`, time: Date.now() }
+    if (debt < 0n) draft.mustPost(lostRefundEvent({ ...occasion, amount: createAmount(-debt) }, account))
+    let left = debt > 0n ? debt : 0n
+    for (const key of accounts.keysOf(account).filter(each => accounts.account(each))) {
+      const balance = draft.balanceOf(key)
+      const paid = left < balance ? left : balance
+      if (paid > 0n) draft.mustPost(lostPriceEvent({ ...occasion, amount: createAmount(paid) }, key))
+      left -= paid
+    }
+    if (left !== debt) draft.add(tokens.putDebt(account, left))
   }
   await context.write(draft.operations)
 }
