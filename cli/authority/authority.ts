@@ -17,7 +17,7 @@ import { type Decision, type Request, type Waiting, withLedger } from './decide.
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
 import { admittedFor, knownMembers, memberNamed } from './members.ts'
 import { readPending, revokedCertificates } from './records.ts'
-import { checkOwner, issuedFor, issuedTo, keepIssued, keepOwner, keptRoles, keysOf, replacedBy } from './users.ts'
+import { checkOwner, issuedFor, issuedTo, keepIssued, keysOf, personRoles, replacedBy } from './users.ts'
 
 const dayMs = 86_400_000
 /** A new certificate starts a little in the past, so that clocks that are behind accept it at once. */
@@ -55,7 +55,7 @@ export async function revoke(
     throw new MupibError('usage', `a reason is at most ${limits.reasonBytes} bytes, without control characters`)
   if (home.genesis.validators.some(({ name }) => name === named)) throw validatorError(named)
   const given = givenByFile(home, named)
-  return withLedger(home, asking, async decide => {
+  return withLedger(home, asking, 'revocation', async decide => {
     const revokeOne = (certificate: Digest): Promise<Decision> =>
       decide({
         record: { kind: 'revocation', certificate, reason },
@@ -81,10 +81,10 @@ function onLedger(home: AuthorityHome, given: Certificate): Certificate {
   return admitted.find(({ facts }) => facts.fingerprint === given.facts.fingerprint) ?? admitted.at(-1) ?? given
 }
 
-/** Returns the other certificates for the key of a user or a vendor. The ledger itself knows those of members. */
+/** Returns the other certificates for a key. Those of an admitted key end with any that the ledger knows. */
 function othersAlive(home: AuthorityHome, { role, name, facts }: Certificate): Digest[] {
-  const kept = keptRoles.find(candidate => candidate === role)
-  const all = (kept ? issuedFor(home, kept, name, facts.publicKey) : []).map(other => other.facts.fingerprint)
+  if (admittedFor(home, facts.publicKey).length > 0) return []
+  const all = issuedFor(home, role, name, facts.publicKey).map(other => other.facts.fingerprint)
   const others = all.filter(other => other !== facts.fingerprint)
   const revoked = new Set(others.length > 0 ? revokedCertificates(home) : [])
   return others.filter(other => !revoked.has(other))
@@ -116,7 +116,7 @@ function givenByName(home: AuthorityHome, named: string): Certificate {
       hint: 'name the certificate of a vendor or a user by its file',
     })
   }
-  const issued = keptRoles.flatMap(role => issuedTo(home, role, named))
+  const issued = personRoles.flatMap(role => issuedTo(home, role, named))
   const isMember = knownMembers(home).some(({ name }) => name === named)
   if (keysOf(issued).length === 1 && !isMember) return issued[0]!.certificate
   if (issued.length > 0)
@@ -171,7 +171,8 @@ export async function admit(
         hint: 'name and role are those of the certificate',
       })
   const memberRole = memberRoleOf(role)
-  const decision = await withLedger(home, asking, decide => {
+  const decision = await withLedger(home, asking, 'membership', decide => {
+    checkUnrevoked(home, role, name, certificate.facts.publicKey)
     const before = knownMembers(home).find(member => member.name === name && member.role === 'bank' && role === 'bank')
     const tokenValue = readTokenValue(memberRole, options.tokenValue ?? before?.tokenValue.toString())
     return decide(admission(certificate, memberRole, tokenValue))
@@ -215,7 +216,7 @@ export async function end(
   name: string,
 ): Promise<Decided & { readonly name: string; readonly role: string }> {
   const home = openAuthorityHome(asking)
-  return withLedger(home, asking, async decide => {
+  return withLedger(home, asking, 'membership', async decide => {
     const { role, tokenValue, certificates } = memberNamed(home, name)
     const decision = await decide({
       record: { kind: 'membership', action: 'end', name, role, certificate: certificates[0]!.facts, tokenValue },
@@ -227,12 +228,12 @@ export async function end(
 }
 
 /** Throws `certificate_dead` if one of the certificates of a key is revoked, or about to be. */
-function checkUnrevoked(home: AuthorityHome, ofKey: readonly Certificate[]): void {
+function checkUnrevoked(home: AuthorityHome, role: Role, name: string, key: Uint8Array): void {
+  const ofKey = [...issuedFor(home, role, name, key), ...admittedFor(home, key)]
   if (ofKey.length === 0) return
   const pending = readPending(home, 'revocation')?.signed.record
   const revoked = new Set([...revokedCertificates(home), pending?.kind === 'revocation' && pending.certificate])
   if (!ofKey.some(({ facts }) => revoked.has(facts.fingerprint))) return
-  const { name, role } = ofKey[0]!
   const admit = role === 'bank' || role === 'auditor' ? ', then admit NEW/certificate.pem' : ''
   throw new MupibError('certificate_dead', `the key of ${name} was revoked: a renewal would bring it back to life`, {
     hint: `give it a new key: mupib authority issue ${name} --role ${role} --out NEW${admit}`,
@@ -244,7 +245,8 @@ function checkPlaceFor(name: string, file: string): void {
   const hint = 'name another file with --out'
   if (!statOf(dirname(file))?.isDirectory())
     throw new MupibError('usage', `there is no folder ${dirname(file)}`, { hint })
-  if (statOf(file) && readCertificate(file).name !== name)
+  const there = statOf(file) && readCertificate(file)
+  if (there && (there.name !== name || there.role === 'user'))
     throw new MupibError('usage', `${file} is not the certificate of ${name}`, { hint })
 }
 
@@ -273,11 +275,11 @@ export async function renew(
 > {
   const home = openAuthorityHome(asking)
   if (options.out !== undefined) checkPlaceFor(name, options.out)
-  const decision = await withLedger(home, asking, async decide => {
+  const decision = await withLedger(home, asking, 'membership', async decide => {
     const { role, tokenValue, certificates } = memberNamed(home, name)
     const earlier = certificates.at(-1)!
     const ofKey = admittedFor(home, earlier.facts.publicKey)
-    checkUnrevoked(home, ofKey)
+    checkUnrevoked(home, role, name, earlier.facts.publicKey)
     const now = Date.now()
     const renewed = await renewCertificate(earlier, {
       issuer: home.root,
@@ -342,11 +344,9 @@ export async function issue(
   const seed = randomSeed()
   const key = publicKey === undefined ? signingKeyFromSeed(seed).publicKey : parsePublicKey(publicKey, '--public-key')
   const now = Date.now()
-  const kept = keptRoles.find(candidate => candidate === role)
   checkOwner(home, role, name, key)
-  const checkAlive = (): void => checkUnrevoked(home, kept ? issuedFor(home, kept, name, key) : admittedFor(home, key))
-  checkAlive()
-  const replaced = kept ? replacedBy(home, kept, name, key) : []
+  checkUnrevoked(home, role, name, key)
+  const replaced = personRoles.includes(role) ? replacedBy(home, role, name, key) : []
   const certificate = await issueCertificate({
     issuer: home.root,
     issuerKey: home.key,
@@ -360,10 +360,9 @@ export async function issue(
   // the key comes first: once it is registered, it has replaced the earlier ones
   mkdirSync(out, { recursive: true, mode: 0o700 })
   if (publicKey === undefined) writeKeyFile(keyFile, seed)
-  if (kept) keepIssued(home, kept, certificate)
-  else keepOwner(home, certificate)
+  keepIssued(home, certificate)
   // a revocation that has begun meanwhile may have missed this certificate
-  checkAlive()
+  checkUnrevoked(home, role, name, key)
   writeAtomic(certificateFile, certificateToPem(certificate))
   const { fingerprint } = certificate.facts
   const revoked = new Set(replaced.length > 0 ? revokedCertificates(home) : [])

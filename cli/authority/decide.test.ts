@@ -57,12 +57,12 @@ function membersOn({ genesis, ledger }: TestNetwork): Members {
   return members
 }
 
-/** The ledger decides the record; the command ends without hearing so. */
-async function interrupted(net: TestNetwork, command: () => Promise<unknown>): Promise<void> {
+/** Has a command end with its record waiting, which the ledger may have decided. */
+async function interrupted(net: TestNetwork, command: () => Promise<unknown>, isDecided = true): Promise<void> {
   for (const validator of net.validators)
     validator.script = (frame, reply) => {
       if (frame.type !== 'submit') return false
-      net.ledger.take(frame.record)
+      if (isDecided) net.ledger.take(frame.record)
       reply({ type: 'error', code: 'bad_input', message: 'no', hint: undefined })
       return true
     }
@@ -206,11 +206,10 @@ it('an issue that failed does not replace the key that the user has', async () =
 })
 
 it("renew --out does not overwrite a key or somebody else's certificate", async () => {
-  const { net, asking } = await start()
-  const out = path.join(writeHome(net, 'bank'), 'key.json')
-  const before = fs.readFileSync(out, 'utf8')
-  await renew(asking, 'bank', { days: 1, out }).catch(() => {})
-  expect(fs.readFileSync(out, 'utf8')).toBe(before)
+  const { net, asking, issued } = await start()
+  const namesake = await issued('bank', 'user', userKey('bank').publicKey)
+  for (const out of [path.join(writeHome(net, 'bank'), 'key.json'), namesake.file])
+    await expect(renew(asking, 'bank', { days: 1, out })).rejects.toThrow(out)
 })
 
 it("revokes every certificate of a user's key", async () => {
@@ -241,4 +240,52 @@ it('keeps a record that an interrupted command left if it is the last of its seq
     }
   await revoke(asking, 'bank', 'stolen')
   expect(net.ledger.order).toHaveLength(1)
+})
+
+it('an expired key spends nothing under a spare certificate', async () => {
+  const { net, asking, issued } = await start()
+  const { members, drain } = await serveBank(net)
+  const key = keyOf('retired')
+  const admitted = await issued('auditor', 'auditor', key.publicKey)
+  await admit(asking, admitted.file, {})
+  const spare = await issue(asking, 'auditor', {
+    role: 'auditor',
+    days: 730,
+    out: path.join(net.dir, 'spare'),
+    publicKey: toHex(key.publicKey),
+  })
+  await vi.waitFor(() => expect(members.certificate(admitted.fingerprint)).toBeDefined())
+  const real = Date.now
+  const spy = vi.spyOn(Date, 'now').mockImplementation(() => real() + 2 * 86_400_000)
+  onTestFinished(() => spy.mockRestore())
+  expect(members.isRetired(admitted.fingerprint, Date.now())).toBe(true)
+  expect(await drain(key, admitted.file)).toBe(0n)
+  expect(await drain(key, spare.file!), 'under the spare').toBe(0n)
+})
+
+it('revoke does not first finish the admission of the key', async () => {
+  const { net, asking, issued } = await start()
+  const next = await issued('auditor', 'auditor', keyOf('stolen').publicKey)
+  await interrupted(net, () => admit(asking, next.file, {}), false)
+  await revoke(asking, next.file, 'stolen')
+  expect(net.ledger.order).toHaveLength(1)
+  // nor does the key come back under another certificate
+  await expect(issued('auditor', 'auditor', keyOf('stolen').publicKey)).rejects.toMatchObject({
+    code: 'certificate_dead',
+  })
+})
+
+it('fetches only the records that the folder lacks, so that a command that is repeated gets further', async () => {
+  const { net, folder, asking, issued } = await start()
+  for (const name of ['al', 'bo', 'cy'])
+    await revoke(asking, (await issued(name, 'user', userKey(name).publicKey)).file, 'x')
+  fs.rmSync(path.join(folder, 'records', 'revocation-1.json'))
+  const fetched = new Set<string>()
+  for (const validator of net.validators)
+    validator.script = frame => {
+      if (frame.type === 'fetchRecord') fetched.add(frame.digest)
+      return false
+    }
+  await revoke(asking, 'bank', 'stolen')
+  expect([...fetched]).toEqual([net.ledger.order[0]!.digest])
 })

@@ -11,6 +11,7 @@ import type { AuthorityHome } from './home.ts'
 import {
   type AuthorityRecord,
   decidedNumbers,
+  decidedRecord,
   dropPending,
   type KeptRecord,
   keepDecided,
@@ -87,28 +88,25 @@ export interface Waiting {
 }
 
 /**
- * Brings the register up to date, and only then does the work. With what an interrupted command or an old copy of the
- * folder has left, a name could stand for a key that was replaced. Throws `unreachable`, `timeout`.
+ * Brings the register up to date, and only then does the work, which decides records of one kind. With what an interrupted
+ * command or an old copy of the folder has left, a name could stand for a key that was replaced. Throws `unreachable`, `timeout`.
  */
 export async function withLedger<T>(
   home: AuthorityHome,
   { limitMs, progress }: Waiting,
+  kind: AuthorityRecord['kind'],
   work: (decide: Decide) => Promise<T>,
 ): Promise<T> {
   const { genesis, seed, peersFile } = home
   const client = await connectLedger({ genesis, seed, peersFile })
   try {
     return await within(client, limitMs, async () => {
-      const finished: Decision[] = []
-      for (const kind of authorityKinds) {
-        const left = readPending(home, kind)
-        const decision = left && (await finishLeft(home, client, left, progress))
-        if (decision) finished.push(decision)
-        await fetchMissing(home, client, kind, progress)
-      }
-      return work(
-        async request =>
-          finished.find(({ record }) => request.isMetBy(record)) ?? submitNew(home, client, request, progress),
+      // one of the other kind stays as it is: it may admit the very key that is to be revoked
+      const left = readPending(home, kind)
+      const finished = left && (await finishLeft(home, client, left, progress))
+      for (const each of authorityKinds) await fetchMissing(home, client, each, progress)
+      return work(async request =>
+        finished && request.isMetBy(finished.record) ? finished : submitNew(home, client, request, progress),
       )
     })
   } finally {
@@ -128,11 +126,14 @@ async function fetchMissing(
   let lowest = 1
   while (known.has(lowest)) lowest += 1
   for (let { number, digest } = head; number >= lowest; number--) {
+    if (known.has(number)) {
+      digest = decidedRecord(home, kind, number).signed.record.previous
+      continue
+    }
     const [bytes, answer] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
     if (!bytes || !answer) throw new MupibError('unreachable', `no validator shows ${kind} ${number} yet`)
     const record = decodeRecord(bytes).record as AuthorityRecord
     digest = record.previous
-    if (known.has(number)) continue
     progress(`takes ${kind} ${number} from the ledger: this folder lacks it`)
     const der = record.kind === 'membership' ? record.certificateDer : undefined
     // signed again, because the digest does not cover the signature that came with it

@@ -104,8 +104,11 @@ export function decidedNumbers(home: AuthorityHome, kind: AuthorityRecord['kind'
   return numbers.sort((a, b) => a - b)
 }
 
+export const decidedRecord = (home: AuthorityHome, kind: AuthorityRecord['kind'], number: number): KeptRecord =>
+  readKept(home, join(decidedFolder(home), `${kind}-${number}.json`))
+
 const decidedRecords = (home: AuthorityHome, kind: AuthorityRecord['kind']): KeptRecord[] =>
-  decidedNumbers(home, kind).map(number => readKept(home, join(decidedFolder(home), `${kind}-${number}.json`)))
+  decidedNumbers(home, kind).map(number => decidedRecord(home, kind, number))
 
 /** Returns the memberships that this authority decided, oldest first. */
 export const decidedMemberships = (

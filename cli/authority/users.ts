@@ -1,4 +1,4 @@
-// The certificates that this authority issued to users and vendors. A name belongs to one person for good. The
+// The certificates that this authority issued. A name of a user or a vendor belongs to one person for good. The
 // certificate for a new key says which keys it replaces, so that auditors carry on the person's trust, and banks the
 // person's money.
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
@@ -12,11 +12,10 @@ import { statOf, writeAtomic } from '../shared/files.ts'
 import { type AuthorityHome, readCertificate } from './home.ts'
 import { admittedFor } from './members.ts'
 
-/** Roles whose certificates are stored here; those of members are on the ledger. */
-export const keptRoles = ['user', 'vendor'] as const satisfies readonly Role[]
-type KeptRole = (typeof keptRoles)[number]
+/** Roles whose keys are linked by their certificates; those of members are linked by the ledger. */
+export const personRoles: readonly Role[] = ['user', 'vendor']
 
-const folderOf = ({ folder }: Pick<AuthorityHome, 'folder'>, role: KeptRole, name: string): string =>
+const folderOf = ({ folder }: Pick<AuthorityHome, 'folder'>, role: Role, name: string): string =>
   join(folder, `${role}s`, name)
 
 interface Issued {
@@ -24,8 +23,8 @@ interface Issued {
   readonly certificate: Certificate
 }
 
-/** Returns all certificates of a user or vendor. */
-export function issuedTo(home: Pick<AuthorityHome, 'folder'>, role: KeptRole, name: string): Issued[] {
+/** Returns all certificates of a party. */
+export function issuedTo(home: Pick<AuthorityHome, 'folder'>, role: Role, name: string): Issued[] {
   const folder = folderOf(home, role, name)
   if (statOf(folder) === undefined) return []
   return readdirSync(folder)
@@ -37,7 +36,7 @@ export function issuedTo(home: Pick<AuthorityHome, 'folder'>, role: KeptRole, na
  * Returns a person's certificates for other keys than this one. Throws `conflict` if one of them has replaced it,
  * `too_many`.
  */
-export function replacedBy(home: AuthorityHome, role: KeptRole, name: string, publicKey: Uint8Array): Issued[] {
+export function replacedBy(home: AuthorityHome, role: Role, name: string, publicKey: Uint8Array): Issued[] {
   const key = toHex(publicKey)
   const replaced = issuedTo(home, role, name).filter(({ certificate }) => toHex(certificate.facts.publicKey) !== key)
   if (replaced.some(({ certificate }) => certificate.replacedKeys.includes(key)))
@@ -76,23 +75,17 @@ export function checkOwner(home: AuthorityHome, role: Role, name: string, key: U
     throw new MupibError('conflict', `this is the key of the ${owner}`, { field: 'publicKey' })
 }
 
-/** Stores whose key a certificate is for. */
-export function keepOwner(home: Pick<AuthorityHome, 'folder'>, { role, name, facts }: Certificate): void {
-  const file = ownerFile(home, facts.publicKey)
-  mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
-  writeAtomic(file, `${role} ${name}\n`)
-}
-
-/** Returns a person's certificates for one key. */
-export const issuedFor = (home: AuthorityHome, role: KeptRole, name: string, key: Uint8Array): Certificate[] =>
+/** Returns a party's certificates for one key. */
+export const issuedFor = (home: AuthorityHome, role: Role, name: string, key: Uint8Array): Certificate[] =>
   issuedTo(home, role, name).flatMap(({ certificate }) =>
     bytesEqual(certificate.facts.publicKey, key) ? [certificate] : [],
   )
 
-/** Stores a certificate before it is handed out. */
-export function keepIssued(home: Pick<AuthorityHome, 'folder'>, role: KeptRole, certificate: Certificate): void {
-  const folder = folderOf(home, role, certificate.name)
-  keepOwner(home, certificate)
-  mkdirSync(folder, { recursive: true, mode: 0o700 })
-  writeAtomic(join(folder, `${certificate.facts.fingerprint.slice(0, 16)}.pem`), certificateToPem(certificate))
+/** Stores a certificate, and whose key it is for, before it is handed out. */
+export function keepIssued(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate): void {
+  const { role, name, facts } = certificate
+  const [folder, owner] = [folderOf(home, role, name), ownerFile(home, facts.publicKey)]
+  for (const each of [folder, dirname(owner)]) mkdirSync(each, { recursive: true, mode: 0o700 })
+  writeAtomic(owner, `${role} ${name}\n`)
+  writeAtomic(join(folder, `${facts.fingerprint.slice(0, 16)}.pem`), certificateToPem(certificate))
 }

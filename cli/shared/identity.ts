@@ -51,8 +51,8 @@ export class CertificateChecks {
    */
   checkCaller(der: Uint8Array, roles: readonly Role[], now: number): Certificate {
     const caller = this.check(der, roles, now)
-    if (this.#admitted(caller)?.length === 0)
-      throw new MupibError('not_admitted', `the ledger does not know this key of ${caller.name}`, {
+    if (this.#admitted(caller)?.every(({ notAfter }) => notAfter < now))
+      throw new MupibError('not_admitted', `the ledger has no valid certificate for this key of ${caller.name}`, {
         field: 'certificate',
         hint: 'have it admitted: mupib authority admit CERTIFICATE',
       })

@@ -255,7 +255,7 @@ export function actorConfig(
 function writeFolders(network: NetworkFiles, identity: NetworkIdentity, options: NetworkOptions): void {
   const ports = portsFrom(network, options.basePort)
   writeParty(network.authorityFolder, identity.authority)
-  for (const { certificate } of identity.vendors) keepIssued({ folder: network.authorityFolder }, 'vendor', certificate)
+  for (const { certificate } of identity.vendors) keepIssued({ folder: network.authorityFolder }, certificate)
   for (const client of identity.clientAuditors) writeParty(path.join(network.clientsFolder, client.name), client)
   const parties = [...identity.validators, ...identity.banks, ...identity.auditors, ...identity.vendors]
   network.actors.forEach((actor, index) => {
