@@ -10,6 +10,8 @@ import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
+import { CertificateChecks } from '../shared/identity.ts'
+import { createServer } from '../shared/server.ts'
 import { AuditorWorld, said } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { altered } from '../testing/homes.ts'
@@ -108,4 +110,21 @@ it('takes no orders from a key of its own that has expired, and neither does its
   await auditor.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
   await auditor.flush()
   expect(world.bank.account(toHex(payee)).balance).toBe(0n)
+})
+
+it('believes no reply in the name of its bank from a key that was never admitted', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const auditor = await world.auditor({})
+  world.onClose(() => auditor.close())
+  const user = await world.user(5)
+  const identity = await identify(world.net, 'bank', 'bank', keyOf('applicant'))
+  const impostor = createServer({ identity, checks: new CertificateChecks(identity.roots) })
+  const payment = world.pay(user, user.tokens)
+  const results = [{ state: 'paid', payload: world.digest(payment) }]
+  impostor.post('/transfers', { config: { access: ['auditor'] } }, () => ({ startedAt: world.bank.startedAt, results }))
+  await world.serve('bank', impostor)
+  await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)
+  await auditor.outbox.settled()
+  expect(auditor.outbox.openTransfers()).toHaveLength(1)
 })

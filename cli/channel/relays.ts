@@ -16,6 +16,7 @@ import { toMupibError } from '../shared/errors.ts'
 import { firstAnswer } from '../shared/first-answer.ts'
 import { replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
+import type { MemberNews } from '../shared/member-news.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { channelLimits, windowPartMs } from './limits.ts'
 import type { CertifiedStatus } from './store.ts'
@@ -72,10 +73,12 @@ export class ChannelLedger {
   readonly #checks: CertificateChecks
   readonly #keys: readonly Uint8Array[]
   readonly #ending: AbortSignal
+  readonly #news: MemberNews | undefined
 
   /** `auditors` submit records like the bank does. Calls throw `stopped` once `ending` is aborted. */
-  constructor(home: PartyHome, bank: string, auditors: readonly string[], ending: AbortSignal) {
+  constructor(home: PartyHome, bank: string, auditors: readonly string[], ending: AbortSignal, news?: MemberNews) {
     this.#home = home
+    this.#news = news
     this.#bank = { name: bank, role: 'bank' }
     this.#auditors = auditors.map(name => ({ name, role: 'auditor' }))
     this.#checks = new CertificateChecks(home.roots, home.members)
@@ -103,7 +106,7 @@ export class ChannelLedger {
     const peer = serviceNamed(this.#home.servicesFile, name, role)
     // each answer in a page of news has a quorum's signatures
     const replyBytesMax = replyBytes.usual + newsMax * this.#keys.length * signatureChars
-    const caller = { identity: identityOf(this.#home), checks: this.#checks, signal, replyBytesMax }
+    const caller = { identity: identityOf(this.#home), checks: this.#checks, news: this.#news, signal, replyBytesMax }
     return signedCall<T>(caller, peer, method, path, body)
   }
 

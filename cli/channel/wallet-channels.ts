@@ -82,8 +82,8 @@ export class WalletChannels {
     this.home = home
     this.store = store
     const auditors = home.members.all('auditor').flatMap(({ name, hasEnded }) => (hasEnded ? [] : [name]))
-    this.ledger = new ChannelLedger(home, home.own.bank, auditors, ending)
-    this.#parties = new Counterparties(home, ending)
+    this.ledger = new ChannelLedger(home, home.own.bank, auditors, ending, news)
+    this.#parties = new Counterparties(home, news, ending)
   }
 
   /**

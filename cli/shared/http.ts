@@ -50,6 +50,8 @@ export interface CallLimits {
 export interface CallerIdentity extends CallLimits {
   readonly identity: Identity
   readonly checks: CertificateChecks
+  /** For a party that does not follow the members all the time, and may not know the service's new key yet. */
+  readonly news?: { read<T>(check: () => T): Promise<T> } | undefined
 }
 
 const noBody = new Uint8Array(0)
@@ -133,7 +135,7 @@ export function call<T>(
  * `unreachable`, `timeout`, and `bad_signature` or `bad_certificate` if the reply is not from that service.
  */
 export function signedCall<T>(
-  { identity, checks, ...limits }: CallerIdentity,
+  { identity, checks, news, ...limits }: CallerIdentity,
   peer: Peer,
   method: 'GET' | 'POST',
   path: string,
@@ -148,11 +150,12 @@ export function signedCall<T>(
       throw new MupibError('unreachable', `${peer.name} did not sign its answer (${reply.status})`, {
         hint: `does ${peer.name} answer at ${peer.base}?`,
       })
+    const verified = (): Certificate => verifyReply(checks, peer, signed, reply, Date.now())
     try {
-      checks.heard(verifyReply(checks, peer, signed, reply, Date.now()))
+      checks.heard(news ? await news.read(verified) : verified())
     } catch (error) {
-      if (!(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
-      // anybody can send a dead certificate, so this must not pass for the service's word on the caller's
+      if (!(error instanceof MupibError) || !['certificate_dead', 'not_admitted'].includes(error.code)) throw error
+      // anybody can send such a certificate, so this must not pass for the service's word on the caller's
       throw new MupibError(error.code, error.message, { ...error.fields, field: 'reply' })
     }
     return reply

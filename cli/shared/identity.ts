@@ -45,20 +45,6 @@ export class CertificateChecks {
     return this.#valid(this.#known.get(fingerprint) ?? this.#parse(der, fingerprint), roles, now)
   }
 
-  /**
-   * Does the same for somebody who asks for something. Banks and auditors are known by name, so their keys must be on
-   * the ledger: a certificate alone is only an application.
-   */
-  checkCaller(der: Uint8Array, roles: readonly Role[], now: number): Certificate {
-    const caller = this.check(der, roles, now)
-    if (this.#admitted(caller)?.every(({ notAfter }) => notAfter < now))
-      throw new MupibError('not_admitted', `the ledger has no valid certificate for this key of ${caller.name}`, {
-        field: 'certificate',
-        hint: 'have it admitted: mupib authority admit CERTIFICATE',
-      })
-    return caller
-  }
-
   /** Returns whether a certificate, as `certificateToText` encodes it, has been read before and is cheap to check. */
   knows(text: unknown): boolean {
     return typeof text === 'string' && this.#known.has(sha256Hex(Buffer.from(text, 'base64')))
@@ -70,11 +56,18 @@ export class CertificateChecks {
       throw new MupibError('wrong_role', `${name} is ${role} where ${roles.join(' or ')} may act`, {
         field: 'certificate',
       })
-    this.#checkAlive(certificate)
+    const admitted = this.#admitted(certificate)
+    this.#checkAlive(certificate, admitted)
     if (now !== undefined && (now < facts.notBefore || now > facts.notAfter))
       throw new MupibError('certificate_dead', `the certificate of ${name} is not valid now`, {
         field: 'certificate',
         hint: 'have it renewed: mupib authority renew NAME, or for users and vendors: issue NAME --public-key KEY',
+      })
+    // banks and auditors are known by name, so a certificate that is not on the ledger is only an application
+    if (now !== undefined && admitted?.every(({ notAfter }) => notAfter < now))
+      throw new MupibError('not_admitted', `the ledger has no valid certificate for this key of ${name}`, {
+        field: 'certificate',
+        hint: 'have it admitted: mupib authority admit CERTIFICATE',
       })
     return certificate
   }
@@ -100,15 +93,11 @@ export class CertificateChecks {
     return member && certificatesFor(member, facts.publicKey)
   }
 
-  /**
-   * A revoked key and a member that has ended stay out, whichever certificate they show. The ledger may know a new
-   * certificate of a service before this party does.
-   */
-  #checkAlive(certificate: Certificate): void {
+  /** A revoked key and a member that has ended stay out, whichever certificate they show. */
+  #checkAlive({ role, name, facts }: Certificate, admitted: readonly CertificateFacts[] = []): void {
     const members = this.#members
     if (!members) return
-    const { role, name, facts } = certificate
-    const ofKey = [facts, ...(this.#admitted(certificate) ?? [])]
+    const ofKey = [facts, ...admitted]
     if (ofKey.some(({ fingerprint }) => members.isDead(fingerprint)) || members.find(role, name)?.hasEnded)
       throw new MupibError('certificate_dead', `the certificate of ${name} was revoked`, { field: 'certificate' })
   }

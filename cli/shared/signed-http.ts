@@ -214,7 +214,7 @@ export function verifyRequest(
       field: signedHeaders.time,
       hint: 'set the clock',
     })
-  const caller = checks.checkCaller(certificate, Object.keys(roles) as Role[], now)
+  const caller = checks.check(certificate, Object.keys(roles) as Role[], now)
   const { publicKey } = caller.facts
   const isProved = hasCode
     ? isCodeOf('requestCode', digest, () => sharedKey(key, publicKey, own.facts.publicKey), proof)
@@ -245,7 +245,7 @@ export function checkBody({ facts }: ReceivedRequest, body: Uint8Array): void {
 
 /**
  * Checks that the called party signed the reply, or proved it by a code. Throws `bad_signature`, `bad_certificate`,
- * `wrong_role`, `certificate_dead`.
+ * `wrong_role`, `certificate_dead`, `not_admitted`.
  */
 export function verifyReply(
   checks: CertificateChecks,

@@ -9,6 +9,7 @@ import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
 import { type CallLimits, call, type Peer, replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
+import type { MemberNews } from '../shared/member-news.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { PaidVendor } from './entries.ts'
 import type { WalletHome } from './wallet.ts'
@@ -75,12 +76,14 @@ async function nameAt(url: string): Promise<string> {
 export class Counterparties {
   readonly #home: WalletHome
   readonly #checks: CertificateChecks
+  readonly #news: MemberNews
   readonly #ending: AbortSignal
   /** By address. */
   readonly #offers = new Map<string, HeardOffer>()
 
-  constructor(home: WalletHome, ending: AbortSignal) {
+  constructor(home: WalletHome, news: MemberNews, ending: AbortSignal) {
     this.#home = home
+    this.#news = news
     this.#checks = new CertificateChecks(home.roots, home.members)
     this.#ending = ending
   }
@@ -123,7 +126,7 @@ export class Counterparties {
   }
 
   async #ask<T>(peer: Peer, method: 'GET' | 'POST', path: string, body: unknown, limits: CallLimits = {}): Promise<T> {
-    const caller = { identity: identityOf(this.#home), checks: this.#checks, signal: this.#ending }
+    const caller = { identity: identityOf(this.#home), checks: this.#checks, news: this.#news, signal: this.#ending }
     return signedCall({ ...caller, ...limits }, peer, method, path, body)
   }
 

@@ -84,7 +84,7 @@ export class Wallet {
     this.book = book
     // one for each call in progress
     setMaxListeners(0, this.#ending.signal)
-    this.#parties = new Counterparties(home, this.#ending.signal)
+    this.#parties = new Counterparties(home, news, this.#ending.signal)
     this.#orders = new Orders(home, book, this.#parties, news)
   }
 
