@@ -2,15 +2,15 @@
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
-import { zeroDigest } from '../../proto/hash.ts'
-import { signRecord } from '../../proto/records.ts'
 import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
-import { admit, identify, openAccount, revoke } from '../testing/bank.ts'
+import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
 import { backUp, restoreWallet } from '../wallet/operations.ts'
 import { readAuthorization } from './authorization.ts'
+import { CertificateChecks } from './identity.ts'
+import { createServer } from './server.ts'
 
 let world: PartyWorld
 beforeEach(async () => {
@@ -73,7 +73,6 @@ describe('news of members', () => {
   })
 
   it('ends sales on which an auditor can rule no more', async () => {
-    const { genesis, ledger } = world.net
     const auditor = await world.scriptedAuditor()
     auditor.script = () => {
       throw Object.assign(new Error('out of order'), { statusCode: 400 })
@@ -82,18 +81,7 @@ describe('news of members', () => {
     const wallet = await world.wallet('alice', 10)
     await wallet.withdraw(1)
     expect((await wallet.pay(newspaper)).entry.state).toBe('open')
-    const { name, certificate, tokenValue } = genesis.members.find(({ role }) => role === 'auditor')!
-    const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest }
-    const end = {
-      kind: 'membership',
-      action: 'end',
-      ...heading,
-      name,
-      role: 'auditor',
-      certificate,
-      tokenValue,
-    } as const
-    ledger.take(signRecord(end, keyOf('authority')).bytes)
+    endMember(world.net, 'auditor')
     await vi.waitFor(async () => expect(await till.sales()).toMatchObject([{ state: 'refused' }]), 10_000)
     // nobody can use the payment any more, so the bank takes its token back
     expect([wallet.balance().pledged, world.moneyOf(wallet)]).toEqual([1, 9n])
@@ -101,6 +89,31 @@ describe('news of members', () => {
     const again = await world.openWallet(wallet.home.dir)
     await again.recover()
     expect([again.balance(), world.moneyOf(again)]).toMatchObject([{ pledged: 0, returning: 0, tokens: 0 }, 10n])
+  })
+
+  it('ends a sale that waits for the verdict of a removed auditor, without waiting for its reply', async () => {
+    await world.auditor(1)
+    const { till } = await world.till('kiosk')
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(1)
+    for (const validator of world.net.validators) validator.script = frame => frame.type === 'submit'
+    const paying = wallet.pay(newspaper)
+    await vi.waitFor(() => expect(till.status()).toMatchObject({ waiting: 1 }), 5_000)
+    endMember(world.net, 'auditor')
+    await vi.waitFor(async () => expect(await till.sales()).toMatchObject([{ state: 'refused' }]), 10_000)
+    await paying
+  })
+
+  it("lets a wallet hear of its auditor's new key from the first reply under it", async () => {
+    const wallet = await world.wallet('alice', 10)
+    const identity = await identify(world.net, 'auditor', 'auditor', keyOf('next'))
+    const server = createServer({ identity, checks: new CertificateChecks(identity.roots) })
+    server.get('/payments/newest', { config: { access: ['user'] } }, () => ({}))
+    await world.serve('auditor', server)
+    expect((await wallet.recover(true)).problem).toMatchObject({ code: 'not_admitted' })
+    admit(world.net, identity.certificate)
+    await vi.waitUntil(() => world.bank.home.members.certificate(identity.certificate.facts.fingerprint))
+    expect((await wallet.recover(true)).problem).toBeUndefined()
   })
 
   it('lets a wallet use an auditor that was admitted after genesis', async () => {

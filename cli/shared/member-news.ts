@@ -141,6 +141,11 @@ export class MemberNews {
     if (!this.#closing.signal.aborted) this.#options.log?.({ kind: 'members_unknown', from: name, code, message })
   }
 
+  /** Calls `listener` after each piece of news, for as long as this is open. */
+  onChange(listener: () => void): void {
+    this.#book.onChange(listener)
+  }
+
   /** Keeps learning while the program runs. */
   follow(): void {
     for (const source of this.#sources) this.#following.set(source.name, this.#follow(source))

@@ -13,7 +13,7 @@ export const shopBugs: readonly PlantedBug[] = [
   bug(
     'sale-waits-for-removed-auditor',
     'a till waits for ever for the verdict of an auditor that was removed',
-    change(till, "hasEnded('auditor', auditor) ||", "hasEnded('auditor', auditor) && !(authorization && BUG) ||"),
+    change(till, '        hasEnded ||', '(hasEnded && !(authorization && BUG)) ||'),
   ),
   bug(
     'revoked-user-served',
