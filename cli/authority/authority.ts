@@ -367,7 +367,8 @@ export async function issue(
   const { fingerprint } = certificate.facts
   const revoked = new Set(replaced.length > 0 ? revokedCertificates(home) : [])
   const files = new Map(replaced.map(earlier => [earlier.certificate, earlier.file]))
-  const alive = [...files.keys()].filter(({ facts }) => facts.notAfter > now && !revoked.has(facts.fingerprint))
+  // also those that have expired: evidence that their keys sign counts until they are revoked
+  const alive = [...files.keys()].filter(({ facts }) => !revoked.has(facts.fingerprint))
   const valid = oneOfEachKey(alive).map(
     earlier => `mupib authority revoke ${files.get(earlier)} --reason "key replaced"`,
   )

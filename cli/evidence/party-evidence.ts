@@ -1,6 +1,6 @@
 // Evidence against vendors and auditors, from what they signed about a payment.
 
-import { bytesEqual } from '../../proto/bytes.ts'
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import {
   type AnswerName,
@@ -41,8 +41,8 @@ const uncharged = (
 })
 
 /**
- * Convicts an auditor of two things that contradict each other, also if it has used another key for each. The earlier
- * key is named then, because a thief is more likely to have that.
+ * Convicts an auditor of two things that contradict each other, also if it has used another key for each. Either may
+ * be a thief's then, and only the ledger knows which, so the sentence names both.
  */
 function againstAuditor(
   claim: Parameters<typeof uncharged>[0],
@@ -52,7 +52,9 @@ function againstAuditor(
 ): VerifiedEvidence {
   if (isSameParty(one, other)) return uncharged(claim, other, payload, what)
   const earlier = one.facts.notBefore <= other.facts.notBefore ? one : other
-  return uncharged(claim, earlier, payload, `${what}, with two keys, one of which may have been stolen`)
+  const keys = [one, other].map(({ facts }) => short(toHex(facts.publicKey))).join(' and ')
+  const doubt = 'this holds against the name, and either key may have been stolen or never admitted'
+  return uncharged(claim, earlier, payload, `${what}, with two keys, ${keys}: ${doubt}`)
 }
 
 /** Two presentations of one payment; an honest vendor never signs both. */
