@@ -1,4 +1,5 @@
 // The commands `bank …`. They call the running service, or do the work here if none is running.
+import { randomBytes } from 'node:crypto'
 import { limits } from '../../proto/limits.ts'
 import { type Output, pairs, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
@@ -51,8 +52,9 @@ function addIssue(bank: Command): void {
     )
     .does(async (output, user: string, options: { count: number; order?: string; publish?: boolean }) => {
       const { accountOf } = await argumentsModule()
-      const { count, order } = options
-      const request = { holder: accountOf(output.dir, user), count, ...(order === undefined ? {} : { order }) }
+      // named here, because a call that is sent again has a new nonce
+      const { count, order = randomBytes(16).toString('hex') } = options
+      const request = { holder: accountOf(output.dir, user), count, order }
       await withBank(output, async operations => {
         if (options.publish === true) {
           const handed = await operations.issueFinal(request)
