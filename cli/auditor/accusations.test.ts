@@ -338,7 +338,10 @@ it('users and vendors make evidence of the files that they have', async () => {
   // the auditor keeps the vendor's certificate with the payment
   expect(make('double_selling', { presentation: other, other: kept }).guilty).toBe('vendor kiosk')
   fs.rmSync(made)
+  const hostile = path.join(world.net.dir, 'hostile.json')
+  fs.writeFileSync(hostile, '{"terms":{"toString":1}}')
   for (const [code, kind, inputs] of [
+    ['bad_input', 'bad_lock', { misconduct: hostile }],
     ['bad_proof', 'broken_authorization', { authorization: delivered, proof }],
     ['bad_proof', 'double_selling', { presentation: kept, other: kept }],
     ['bad_input', 'broken_authorization', { authorization: kept, proof }],

@@ -260,9 +260,10 @@ export class Accusations {
       const caller = { identity: identityOf(home), checks: this.#checks, limitMs: askMs - before }
       const reply = await signedCall(caller, serviceNamed(home.servicesFile, name, 'auditor'), 'GET', path)
       const shown = materialOf(reply, home.network)
-      const { holder, signature } = shown.payment
+      const { tokens, signature } = shown.payment
       const isGenuine =
-        paymentDigest(home.network, shown.payment) === payload && verifyPayload(payload, holder, signature)
+        paymentDigest(home.network, shown.payment) === payload &&
+        verifyPayload(payload, tokens[0]!.group.holder, signature)
       return isGenuine ? shown : undefined
     } catch (error) {
       if (!(error instanceof MupibError)) throw error

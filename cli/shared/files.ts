@@ -52,7 +52,7 @@ export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?
 }
 
 /** Largest JSON file that is read, such as genesis, config or blocks. */
-const jsonBytesMax = 16 * 1024 * 1024
+export const jsonBytesMax = 16 * 1024 * 1024
 
 /** Reads and parses a JSON file. If it is not JSON, throws the given code with the position. */
 export function readJson(file: string, code: ErrorCode, hint?: string): unknown {
