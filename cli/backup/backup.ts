@@ -103,6 +103,8 @@ async function takeStores(home: PartyHome, to: string): Promise<boolean> {
 /** Returns false if nothing answers: after a power loss, run.json may name some other process. The store's lock decides then. */
 async function takeFromService(home: PartyHome, http: string, to: string): Promise<boolean> {
   const made = copyFolder(home, process.pid)
+  // a killed backup may have had the same process id
+  rmSync(made, { recursive: true, force: true })
   try {
     await ownService(identityOf(home), http, copyMsMax)('POST', '/copies', { process: process.pid })
     cpSync(made, to, { recursive: true })

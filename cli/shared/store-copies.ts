@@ -1,12 +1,13 @@
 // Copies a party's stores. LevelDB's files change while they are copied, so a running service copies its own.
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { copyStore } from '../../node/storage/level-database.ts'
 import { storeFolderState } from '../../node/storage/leveldb-files.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { PartyHome, ServiceHome } from './actor-home.ts'
 import { FieldReader } from './config.ts'
+import { statOf } from './files.ts'
 import { removeAbandoned } from './own-folders.ts'
 
 type Stores = Pick<PartyHome, 'dir' | 'role' | 'store' | 'network'>
@@ -35,8 +36,8 @@ export function addCopyRoute(server: FastifyInstance, home: ServiceHome): void {
     const folder = copyFolder(home, fields.integer('process', 1, 2 ** 31 - 1))
     fields.end()
     removeLeft()
-    // a killed backup may have had the same process id
-    rmSync(folder, { recursive: true, force: true })
+    // a repeat of the request must not touch what the backup is reading
+    if (statOf(folder)) throw new MupibError('conflict', `${folder} is there already`)
     await copyStores(home, folder)
     return {}
   })
