@@ -95,10 +95,11 @@ function showRecord(executor: Executor, chain: ChainStore, digest: string): Reco
     if (executor.holds(digest)) throw new MupibError('undecided', 'the record is held and not decided yet')
     throw new MupibError('not_found', `no record ${digest} is known here`)
   }
-  const { user, ...verdict } = decodeRecordVerdict(answer.recordLeaf)
+  const { user, channel, ...verdict } = decodeRecordVerdict(answer.recordLeaf)
   return {
     ...verdict,
     ...(user && { user: { ...user, key: toHex(user.key) } }),
+    ...(channel && { channel: { ...channel, paid: String(channel.paid), returned: String(channel.returned) } }),
     height: chain.answer(digest)?.height,
     payments: answer.transactionLeaves.map(leaf => {
       const { signature, ...payment } = decodeTransactionVerdict(leaf)
@@ -131,7 +132,8 @@ function showBlock({ block, outcome, verdictRoot, stateRoot }: StoredBlock): Lis
 
 /** Throws `not_found`. */
 function showProvedBlock(chain: ChainStore, height: number): ShownBlock {
-  const stored = chain.block(height)
+  // genesis has no proof until a block follows it
+  const stored = chain.tipHeight() ? chain.block(height) : undefined
   if (!stored) throw new MupibError('not_found', `no final block ${height} is held here`)
   return {
     ...showBlock(stored),

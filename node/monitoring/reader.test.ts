@@ -1,0 +1,28 @@
+// Pages that anybody may ask for, in states in which they once failed.
+import { afterEach, expect, it } from 'vitest'
+import { type ChannelOpen, unnumbered } from '../../proto/records.ts'
+import { createTestChannel } from '../../proto/testing/channel.ts'
+import { keyOf, TestNetwork } from '../testing/network.ts'
+import { Hand } from '../testing/records.ts'
+
+let net: TestNetwork
+afterEach(() => net.close())
+
+it('a validator without a block has no proof of genesis, and does not take that for damage', async () => {
+  net = await TestNetwork.create()
+  await net.start(0)
+  expect((await fetch(`${net.validator(0).http}/blocks/0`)).status).toBe(404)
+})
+
+it("shows a channel's record with its amounts", async () => {
+  net = await TestNetwork.create({ validators: 1 })
+  await net.start(0)
+  const hand = new Hand(net, 'bank')
+  const { terms, signatures } = createTestChannel(
+    { client: keyOf('ann'), vendor: keyOf('shop'), bank: keyOf('bank') },
+    { network: net.network, bank: hand.fingerprint, openBy: Date.now() + 60_000 },
+  )
+  const signed = hand.sign<ChannelOpen>({ kind: 'channelOpen', nonce: 1, terms, signatures }, unnumbered)
+  await net.reach((await (await net.client('bank')).submit(signed)).height)
+  expect(await net.get(0, `/records/${signed.digest}`)).toMatchObject({ channel: { paid: '0', returned: '0' } })
+})
