@@ -133,3 +133,15 @@ describe('what a power loss leaves and what it cannot leave', () => {
     expect(() => scanLog(zeroed)).toThrow(LogDamage)
   })
 })
+
+test('a torn record is no damage, though its bytes were chosen so that a part has the checksum of the whole', () => {
+  // four bytes that bring the checksum back to what it is after the type of a middle fragment
+  const start = ~crc32c(Uint8Array.of(3)) >>> 0
+  let back = start
+  for (let bit = 0; bit < 32; bit++) back = (back >>> 31 ? ((back ^ 0x82f63b78) << 1) | 1 : back << 1) >>> 0
+  const pattern = Buffer.alloc(4)
+  pattern.writeUInt32LE((back ^ start) >>> 0)
+  const log = writeLog([Buffer.alloc(200_000, pattern)])
+  for (let block = 1; block <= 4; block++)
+    expect(scanned(log.subarray(0, block * 32_768 + 8_192))).toEqual({ found: [], tornAt: 0 })
+})

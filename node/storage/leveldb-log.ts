@@ -10,6 +10,7 @@ const zeroTailBytes = 16
 
 const fullType = 1
 const firstType = 2
+const middleType = 3
 const lastType = 4 // 3 is a middle part
 
 /** The contents of a log file, and where its last record breaks off, if it does. */
@@ -107,6 +108,8 @@ function readFragment(
 
   if (headerBytes + length > blockLeft) return damage('a record longer than its block')
   if (end > size) {
+    // these have no other length, and a client could choose bytes of which a part matches the checksum
+    if ((type === firstType || type === middleType) && headerBytes + length === blockLeft) return undefined
     // The record was cut short, unless its length is what was damaged: then a shorter one matches the checksum.
     const fits = prefixWithCrc32c(bytes, offset + 6, size, stored)
     return fits === undefined ? undefined : damage('the length of a record is damaged')
