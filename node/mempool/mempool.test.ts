@@ -208,6 +208,15 @@ describe('quotas', () => {
     expect(mempool.isTurnedAway(late.digest)).toBe(false)
   })
 
+  it('remember the newest that they turned away, however many came before', () => {
+    const mempool = new Mempool()
+    const late = large(1, 0)
+    for (let salt = 1; mempool.add(large(1, salt), 's/a') === 'added'; salt++);
+    for (let i = 0; i < limits.poolRecordsPerClient; i++) mempool.add({ ...late, digest: `junk ${i}` }, 's/a')
+    expect(mempool.add(late, 's/a')).toBe('full')
+    expect([late.digest, 'junk 0'].map(digest => mempool.isTurnedAway(digest))).toEqual([true, false])
+  })
+
   it('do not count what only a proposal brought, until it comes otherwise too', () => {
     const mempool = new Mempool()
     const room = Math.floor(limits.poolBytesPerClient / 1_000_000)

@@ -59,6 +59,12 @@ export class Mempool {
   /** Share of the client served last. A client that was away starts from here, so it is not owed more. */
   #served = 0
   #announced = 0
+  /** As many records of one client as all validators can hold, and so announce. */
+  readonly #turnedAwayMax: number
+
+  constructor(validators = 1) {
+    this.#turnedAwayMax = validators * limits.poolRecordsPerClient
+  }
 
   get size(): number {
     return this.#held.size
@@ -131,7 +137,9 @@ export class Mempool {
     if (known && (isProposedOnly || !known.isProposedOnly)) return 'known'
     if (!isProposedOnly && !this.#hasRoom(client, bytes.length)) {
       const { turnedAway } = this.#clients.get(client)!
-      if (turnedAway.size < limits.poolRecordsPerClient) turnedAway.add(digest)
+      // the oldest goes, or a client could fill this once and have the validators fetch its other records for ever
+      turnedAway.add(digest)
+      if (turnedAway.size > this.#turnedAwayMax) turnedAway.delete(turnedAway.values().next().value!)
       return 'full'
     }
     if (isProposedOnly) this.#proposedOnly.add(digest)

@@ -70,7 +70,7 @@ export interface ReplicaOptions {
 
 export class Replica {
   readonly core: Core
-  readonly mempool = new Mempool()
+  readonly mempool: Mempool
   readonly executor: Executor
   readonly admission: Admission
   readonly announcements: Announcements
@@ -87,8 +87,9 @@ export class Replica {
 
   constructor(options: ReplicaOptions) {
     const { home, genesis, self, key, injectedFor, peers, failed } = options
-    const { mempool } = this
+    const mempool = new Mempool(genesis.validators.length)
     this.#options = options
+    this.mempool = mempool
     this.#signatures = new SignatureVerifier(home.network, validatorKeys(genesis))
     const config = coreConfigOf(home, genesis, self, key, this.#signatures)
     this.core = createCore(config, home.restored)
