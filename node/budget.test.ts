@@ -5,15 +5,18 @@ import { createBlock } from '../proto/chain.ts'
 import { createGenesis, defaultLimits } from '../proto/genesis.ts'
 import { zeroDigest } from '../proto/hash.ts'
 import { limits } from '../proto/limits.ts'
-import { type Publication, signRecord } from '../proto/records.ts'
-import { genesisContent } from '../proto/testing/fixtures.ts'
+import { type ChannelClose, type Membership, type Publication, signRecord, unnumbered } from '../proto/records.ts'
+import { digestOfName, genesisContent } from '../proto/testing/fixtures.ts'
 import { budgetSpent, chargeBudgets } from './ledger/budget.ts'
 import { answerOf } from './ledger/leaves.ts'
 import { MapDraft } from './ledger/map-draft.ts'
 import { Admission } from './mempool/admission.ts'
+import { Executor } from './replica/executor.ts'
+import { Replica } from './replica/replica.ts'
 import { TestLedger } from './testing/ledger.ts'
 import { dayMs, keyOf, TestNetwork, tokenValue } from './testing/network.ts'
 import { Hand } from './testing/records.ts'
+import { withResolvers } from './with-resolvers.ts'
 
 const now = Date.now()
 const body = {
@@ -103,3 +106,52 @@ it.each([
     expect(ports.write.mock.calls[0]![0][0]).toMatchObject({ value: bytes, isLasting })
   },
 )
+
+it("a key that spends its budget does not hold up the next record of its member's other key", async () => {
+  const net = await TestNetwork.create({ validators: 1, limits: { clientBytesPerDay: 600_000, clientRecords: 1 } })
+  onTestFinished(() => net.close())
+  const started = vi.spyOn(Replica.prototype, 'start')
+  onTestFinished(() => void vi.restoreAllMocks())
+  await net.start(0)
+  const { admission, mempool } = started.mock.contexts[0] as Replica
+  const [control, authority] = [await net.client('authority'), new Hand(net, 'authority')]
+  const admit = async (key: string): Promise<Hand> => {
+    const fingerprint = digestOfName(key)
+    const certificate = { fingerprint, publicKey: keyOf(key).publicKey, notBefore: 0, notAfter: now + dayMs }
+    const member = {
+      kind: 'membership',
+      action: 'admit',
+      name: 'carol',
+      role: 'bank',
+      certificate,
+      tokenValue,
+    } as const
+    await net.reach((await control.submit(authority.sign<Membership>(member))).height)
+    return new Hand(net, key, fingerprint)
+  }
+  const [old, carol] = [await admit('old-key'), await admit('new-key')]
+  const client = await net.client('new-key', 1, carol.fingerprint)
+  await net.reach((await client.submit(carol.publication(1, 'ann').signed)).height)
+  const next = carol.publication(1, 'ann').signed
+
+  // the next record arrives while the block that spends the old key's budget is being written
+  const { commit } = Executor.prototype
+  const arrival = withResolvers()
+  const committing = vi.spyOn(Executor.prototype, 'commit').mockImplementation(function (this: Executor, ...given) {
+    const result = commit.apply(this, given)
+    if (this.final.budgetPause(old.fingerprint) === 0) return result
+    committing.mockRestore()
+    queueMicrotask(() => admission.take(next.bytes))
+    arrival.resolve()
+    return result
+  })
+  // refusals spend the budget, and a record in the same sequence queues behind them
+  const close = { kind: 'channelClose', channel: zeroDigest, claim: { form: 'settle' } } as const
+  for (let nonce = 0; nonce < 400; nonce++)
+    admission.take(old.sign<ChannelClose>({ ...close, nonce }, unnumbered).bytes)
+  const stale = old.sign<Publication>({ ...body, hashes: new Uint8Array(32) }, { number: 1, previous: zeroDigest })
+  admission.take(stale.bytes)
+  await arrival.promise
+  expect(mempool.isReady(stale.digest) || mempool.proposedOnly.has(stale.digest)).toBe(true)
+  expect((await client.submit(next)).verdict.refusal).toBeUndefined()
+})

@@ -265,13 +265,15 @@ export class Replica {
     const { admission } = this
     const refused = new Set(commit.records.filter(({ verdict }) => verdict.refusal).map(({ digest }) => digest))
     const sequences = this.mempool.remove(commit.records.map(({ digest }) => digest))
-    if (admission.giveUpSpent()) this.#forgetLost()
+    const hasGivenUp = admission.giveUpSpent()
+    if (hasGivenUp) this.#forgetLost()
     for (const [sequence, sample] of sequences) {
       admission.tellReady(sample)
       if (refused.size > 0) admission.tellAfterRefusals(sequence, sample, refused)
     }
-    // In a fetched block, waiting records may have predecessors that were never held here.
-    if (commit.membersChanged || isFetched) admission.tellAllReady()
+    // In a fetched block, waiting records may have predecessors that were never held here. And records that were given
+    // up have cut off those behind them, which another key of their member may have signed.
+    if (commit.membersChanged || isFetched || hasGivenUp) admission.tellAllReady()
     if (commit.membersChanged) admission.tellAfterDeaths()
     this.announcements.progress(commit.records)
     this.#options.committed(commit)
