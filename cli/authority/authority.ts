@@ -63,7 +63,7 @@ export async function revoke(
         isMetBy: record => record.kind === 'revocation' && record.certificate === certificate,
       })
     // a member's key ends only with a certificate that the ledger knows
-    const found = given ? onLedger(home, given) : givenByName(home, named)
+    const found = onLedger(home, given ?? givenByName(home, named))
     const revokeOthers = async (): Promise<void> => {
       for (const other of othersAlive(home, found)) await revokeOne(other)
     }
@@ -108,8 +108,10 @@ function givenByFile(home: AuthorityHome, named: string): Certificate | undefine
 
 /** Returns the certificate to revoke for a name or a fingerprint. */
 function givenByName(home: AuthorityHome, named: string): Certificate {
+  // an admission that still waits may be decided at any time
+  const waiting = readPending(home, 'membership')?.certificate
+  const all = [...knownMembers(home).flatMap(member => member.certificates), ...(waiting ? [waiting] : [])]
   if (isFingerprint(named)) {
-    const all = knownMembers(home).flatMap(member => member.certificates)
     const known = all.find(({ facts }) => facts.fingerprint === named)
     if (known) return known
     throw new MupibError('not_found', `no member has a certificate ${named}`, {
@@ -117,14 +119,16 @@ function givenByName(home: AuthorityHome, named: string): Certificate {
     })
   }
   const issued = personRoles.flatMap(role => issuedTo(home, role, named))
-  const isMember = knownMembers(home).some(({ name }) => name === named)
+  const certificates = all.filter(({ name }) => name === named)
+  const isMember = certificates.length > 0
   if (keysOf(issued).length === 1 && !isMember) return issued[0]!.certificate
   if (issued.length > 0)
     throw new MupibError('usage', `${named} has had several keys`, {
       hint: `name one by its ${isMember ? 'fingerprint or ' : ''}file: ${issued.map(({ file }) => file).join(', ')}`,
     })
-  const { certificates } = memberNamed(home, named)
-  const newest = certificates.at(-1)!
+  const newest = certificates.at(-1)
+  if (!newest)
+    throw new MupibError('not_found', `nobody is called ${named}`, { hint: 'name a certificate by its file' })
   // revoking any certificate revokes the key
   if (certificates.every(({ facts }) => bytesEqual(facts.publicKey, newest.facts.publicKey))) return newest
   const shown = oneOfEachKey(certificates).map(({ facts }) => facts.fingerprint)

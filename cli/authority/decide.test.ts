@@ -267,7 +267,8 @@ it('revoke does not first finish the admission of the key', async () => {
   const { net, asking, issued } = await start()
   const next = await issued('auditor', 'auditor', keyOf('stolen').publicKey)
   await interrupted(net, () => admit(asking, next.file, {}), false)
-  await revoke(asking, next.file, 'stolen')
+  await expect(revoke(asking, 'auditor', 'stolen')).rejects.toThrow('auditor has had several keys')
+  await revoke(asking, next.fingerprint, 'stolen')
   expect(net.ledger.order).toHaveLength(1)
   // nor does the key come back under another certificate
   await expect(issued('auditor', 'auditor', keyOf('stolen').publicKey)).rejects.toMatchObject({
@@ -288,4 +289,12 @@ it('fetches only the records that the folder lacks, so that a command that is re
     }
   await revoke(asking, 'bank', 'stolen')
   expect([...fetched]).toEqual([net.ledger.order[0]!.digest])
+})
+
+it('any command finishes a revocation that waits', async () => {
+  const { net, asking } = await start()
+  await interrupted(net, () => revoke(asking, 'auditor', 'stolen'), false)
+  await renew(asking, 'bank', { days: 1 })
+  const members = membersOn(net)
+  expect(members.validOf(members.named('auditor', 'auditor'), Date.now())).toEqual([])
 })

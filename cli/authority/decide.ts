@@ -101,9 +101,9 @@ export async function withLedger<T>(
   const client = await connectLedger({ genesis, seed, peersFile })
   try {
     return await within(client, limitMs, async () => {
-      // one of the other kind stays as it is: it may admit the very key that is to be revoked
-      const left = readPending(home, kind)
-      const finished = left && (await finishLeft(home, client, left, progress))
+      const revocation = await finishLeft(home, client, 'revocation', progress)
+      // a revocation leaves an admission waiting, which may be that of the very key
+      const finished = kind === 'revocation' ? revocation : await finishLeft(home, client, kind, progress)
       for (const each of authorityKinds) await fetchMissing(home, client, each, progress)
       return work(async request =>
         finished && request.isMetBy(finished.record) ? finished : submitNew(home, client, request, progress),
@@ -156,13 +156,15 @@ async function submitNew(
   return keepDecision(home, kept, await client.submit(kept.signed))
 }
 
-/** Finishes a stored record. Returns undefined if it was refused, or can only be refused. */
+/** Finishes the record of a kind that waits. Returns undefined if there is none, if it was refused, or can only be refused. */
 async function finishLeft(
   home: AuthorityHome,
   client: LedgerClient,
-  left: KeptRecord,
+  kind: AuthorityRecord['kind'],
   progress: (line: string) => void,
 ): Promise<Decision | undefined> {
+  const left = readPending(home, kind)
+  if (!left) return undefined
   const { record, digest } = left.signed
   progress(`goes on with ${record.kind} ${record.number}, which was signed earlier and is not known as decided`)
   // in this order, or the record could become final in between and be taken for its own rival
