@@ -51,7 +51,7 @@ const newsMax = channelLimits.newsChannels + limits.proposalRecords
 const signatureChars = 132
 
 /** Errors about the relay itself rather than about the claim. */
-const ofItself: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'undecided']
+const ofItself: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'undecided', 'not_admitted']
 
 /**
  * How long a relay may be silent about a claim before another is asked: a small part of the time left to reach the

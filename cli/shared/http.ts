@@ -51,7 +51,7 @@ export interface CallerIdentity extends CallLimits {
   readonly identity: Identity
   readonly checks: CertificateChecks
   /** For a party that does not follow the members all the time, and may not know the service's new key yet. */
-  readonly news?: { read<T>(check: () => T): Promise<T> } | undefined
+  readonly news?: { read<T>(check: () => T, signer: PartyName): Promise<T> } | undefined
 }
 
 const noBody = new Uint8Array(0)
@@ -152,7 +152,7 @@ export function signedCall<T>(
       })
     const verified = (): Certificate => verifyReply(checks, peer, signed, reply, Date.now())
     try {
-      checks.heard(news ? await news.read(verified) : verified())
+      checks.heard(news ? await news.read(verified, peer) : verified())
     } catch (error) {
       if (!(error instanceof MupibError) || !['certificate_dead', 'not_admitted'].includes(error.code)) throw error
       // anybody can send such a certificate, so this must not pass for the service's word on the caller's

@@ -14,6 +14,7 @@ import { CertificateChecks } from './identity.ts'
 import { type AuthorityKind, authorityKinds, checkPage, MemberBook } from './member-book.ts'
 import type { PartyLog } from './party-log.ts'
 import { serviceNamed } from './services.ts'
+import type { PartyName } from './signed-http.ts'
 
 /** How long a wallet waits for answers before it acts, in milliseconds. */
 const refreshLimitMs = 2_000
@@ -177,13 +178,18 @@ export class MemberNews {
     return performance.now() - this.#refreshedAt < freshMs ? Promise.resolve() : this.#refreshNow()
   }
 
-  /** Reads something that others signed. If their certificate is not known here, asks for news and tries once more. */
-  async read<T>(statement: () => T): Promise<T> {
+  /**
+   * Reads something that others signed. If their certificate is not known here, asks for news and tries once more.
+   * `signer` is asked too: it may be the only one that answers.
+   */
+  async read<T>(statement: () => T, signer?: PartyName): Promise<T> {
     try {
       return statement()
     } catch (error) {
       if (toMupibError(error).code !== 'not_admitted') throw error
       await this.#refreshNow()
+      if ((signer?.role === 'bank' || signer?.role === 'auditor') && !this.#isOwn(signer.name))
+        await this.#learnAll({ role: signer.role, name: signer.name })
       return statement()
     }
   }
@@ -197,10 +203,15 @@ export class MemberNews {
   }
 
   async #refresh(): Promise<void> {
-    const learnAll = async (source: Source): Promise<void> => {
+    await Promise.all(this.#sources.map(source => this.#learnAll(source)))
+  }
+
+  async #learnAll(source: Source): Promise<void> {
+    try {
       while (await this.#ask(source, refreshLimitMs));
+    } catch (error) {
+      this.#failed(source, error)
     }
-    await Promise.all(this.#sources.map(source => learnAll(source).catch(error => this.#failed(source, error))))
   }
 
   /** Stops asking. Resolves once nothing is being stored any more. */
