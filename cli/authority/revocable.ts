@@ -1,0 +1,85 @@
+// Finds the certificates that an operator means by `revoke`. A wrong guess would end an honest key for good and leave a
+// stolen one alive, so whatever is ambiguous is refused.
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
+import type { Certificate } from '../../proto/certificates.ts'
+import { MupibError } from '../../proto/errors.ts'
+import type { Digest } from '../../proto/hash.ts'
+import { isName } from '../../proto/records.ts'
+import { statOf } from '../shared/files.ts'
+import { type AuthorityHome, checkIssued, readCertificate } from './home.ts'
+import { admittedFor, knownMembers } from './members.ts'
+import { readPending, revokedCertificates } from './records.ts'
+import { issuedFor, issuedTo, keysOf, personRoles } from './users.ts'
+
+/** A member's key ends only with a certificate that the ledger knows. */
+export function onLedger(home: AuthorityHome, given: Certificate): Certificate {
+  const admitted = admittedFor(home, given.facts.publicKey)
+  return admitted.find(({ facts }) => facts.fingerprint === given.facts.fingerprint) ?? admitted.at(-1) ?? given
+}
+
+/** Returns the other certificates for a key. Those of an admitted key end with any that the ledger knows. */
+export function othersAlive(home: AuthorityHome, { role, name, facts }: Certificate): Digest[] {
+  if (admittedFor(home, facts.publicKey).length > 0) return []
+  const all = issuedFor(home, role, name, facts.publicKey).map(other => other.facts.fingerprint)
+  const others = all.filter(other => other !== facts.fingerprint)
+  const revoked = new Set(others.length > 0 ? revokedCertificates(home) : [])
+  return others.filter(other => !revoked.has(other))
+}
+
+const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text)
+
+/** Reads the certificate to revoke, if a file is meant. Refuses what a revocation cannot end, or must not. */
+export function givenByFile(home: AuthorityHome, named: string): Certificate | undefined {
+  if (home.genesis.validators.some(({ name }) => name === named)) throw validatorError(named)
+  if (isFingerprint(named) || (isName(named) && !named.endsWith('.pem') && !statOf(named)?.isFile())) return undefined
+  const certificate = readCertificate(named)
+  checkIssued(home, certificate, named)
+  if (certificate.role === 'validator') throw validatorError(certificate.name)
+  if (certificate.role === 'authority')
+    throw new MupibError(
+      'wrong_role',
+      `${named} is the authority's own: nobody could be admitted or revoked afterwards`,
+    )
+  return certificate
+}
+
+/** Returns the certificate to revoke for a name or a fingerprint. */
+export function givenByName(home: AuthorityHome, named: string): Certificate {
+  // an admission that still waits may be decided at any time
+  const waiting = readPending(home, 'membership')?.certificate
+  const all = [...knownMembers(home).flatMap(member => member.certificates), ...(waiting ? [waiting] : [])]
+  if (isFingerprint(named)) {
+    const known = all.find(({ facts }) => facts.fingerprint === named)
+    if (known) return known
+    throw new MupibError('not_found', `no member has a certificate ${named}`, {
+      hint: 'name the certificate of a vendor or a user by its file',
+    })
+  }
+  const issued = personRoles.flatMap(role => issuedTo(home, role, named))
+  const certificates = all.filter(({ name }) => name === named)
+  const isMember = certificates.length > 0
+  if (keysOf(issued).length === 1 && !isMember) return issued[0]!.certificate
+  if (issued.length > 0)
+    throw new MupibError('usage', `${named} has had several keys`, {
+      hint: `name one by its ${isMember ? 'fingerprint or ' : ''}file: ${issued.map(({ file }) => file).join(', ')}`,
+    })
+  const newest = certificates.at(-1)
+  if (!newest)
+    throw new MupibError('not_found', `nobody is called ${named}`, { hint: 'name a certificate by its file' })
+  // revoking any certificate revokes the key
+  if (certificates.every(({ facts }) => bytesEqual(facts.publicKey, newest.facts.publicKey))) return newest
+  const shown = oneOfEachKey(certificates).map(({ facts }) => facts.fingerprint)
+  throw new MupibError('usage', `${named} has had several keys`, {
+    hint: `name one by a fingerprint; from the first key to the present one: ${shown.join(', ')}`,
+  })
+}
+
+/** Returns the last certificate of each key, in the order of the keys. Revoking it revokes all of them. */
+export const oneOfEachKey = (certificates: readonly Certificate[]): Certificate[] => [
+  ...new Map(certificates.map(certificate => [toHex(certificate.facts.publicKey), certificate])).values(),
+]
+
+const validatorError = (name: string): MupibError =>
+  new MupibError('wrong_role', `${name} is a validator: genesis names its key, and no record can revoke that`, {
+    hint: 'stop it for good; the others go on without it (docs/operators.md, "A validator\'s key is stolen")',
+  })
