@@ -4,6 +4,7 @@ import * as path from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { certificateToPem } from '../../proto/certificates.ts'
 import { derToPem } from '../../proto/pem.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
@@ -17,7 +18,7 @@ import { writeKeyFile } from '../shared/files.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, type Identity } from '../shared/identity.ts'
 import { Members } from '../shared/members.ts'
-import { openAccount } from '../testing/bank.ts'
+import { identify, openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
 import { admit, end, issue, renew, revoke } from './authority.ts'
 
@@ -297,4 +298,12 @@ it('any command finishes a revocation that waits', async () => {
   await renew(asking, 'bank', { days: 1 })
   const members = membersOn(net)
   expect(members.validOf(members.named('auditor', 'auditor'), Date.now())).toEqual([])
+})
+
+it("revoking a user's certificate for a member's key leaves the member alone", async () => {
+  const { net, asking } = await start()
+  const { certificate } = await identify(net, 'user', 'mallory', keyOf('auditor'))
+  const file = path.join(net.dir, 'mallory.pem')
+  fs.writeFileSync(file, certificateToPem(certificate))
+  expect(await revoke(asking, file, 'not hers')).toMatchObject({ certificate: certificate.facts.fingerprint })
 })

@@ -11,15 +11,20 @@ import { admittedFor, knownMembers } from './members.ts'
 import { readPending, revokedCertificates } from './records.ts'
 import { issuedFor, issuedTo, keysOf, personRoles } from './users.ts'
 
+/** Earlier versions gave users certificates for members' keys. Revoking one of those must not end the member's. */
+const admittedLike = (home: AuthorityHome, { role, name, facts }: Certificate): Certificate[] =>
+  admittedFor(home, facts.publicKey).filter(admitted => admitted.role === role && admitted.name === name)
+
 /** A member's key ends only with a certificate that the ledger knows. */
 export function onLedger(home: AuthorityHome, given: Certificate): Certificate {
-  const admitted = admittedFor(home, given.facts.publicKey)
+  const admitted = admittedLike(home, given)
   return admitted.find(({ facts }) => facts.fingerprint === given.facts.fingerprint) ?? admitted.at(-1) ?? given
 }
 
 /** Returns the other certificates for a key. Those of an admitted key end with any that the ledger knows. */
-export function othersAlive(home: AuthorityHome, { role, name, facts }: Certificate): Digest[] {
-  if (admittedFor(home, facts.publicKey).length > 0) return []
+export function othersAlive(home: AuthorityHome, given: Certificate): Digest[] {
+  if (admittedLike(home, given).length > 0) return []
+  const { role, name, facts } = given
   const all = issuedFor(home, role, name, facts.publicKey).map(other => other.facts.fingerprint)
   const others = all.filter(other => other !== facts.fingerprint)
   const revoked = new Set(others.length > 0 ? revokedCertificates(home) : [])
