@@ -99,9 +99,18 @@ it('after a restore, frees no tokens of a payment whose auditor has ended, but g
   await endFirstAuditor()
   world.address('bank', bank)
   const { dir } = wallet.home
-  await fs.rm(dir, { recursive: true })
-  await restoreWallet(file, dir, world.net.dir, undefined)
-  const restored = await atSecond()
+  const restore = async (from: string): Promise<Wallet> => {
+    await fs.rm(dir, { recursive: true })
+    await restoreWallet(from, dir, world.net.dir, undefined)
+    return atSecond()
+  }
+  // a second backup, after the payment was closed and before its tokens were checked, forgets nothing
+  const between = await restore(file)
+  expect((await between.recover()).problem).toMatchObject({ code: 'too_early' })
+  expect(between.balance()).toMatchObject({ unchecked: 3, open: 0 })
+  await backUp(between, `${file}.later`, undefined)
+  await between.close()
+  const restored = await restore(`${file}.later`)
   await vi.waitFor(async () => expect((await restored.recover()).problem).toBeUndefined(), { timeout: 10_000 })
   expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 0, open: 0, totals: { lost: 3 } })
   expect(await restored.history(1)).toMatchObject([{ kind: 'return', refunded: 0 }])
@@ -178,38 +187,4 @@ it('an old copy frees no tokens that arrive while it writes down that it is old'
   await copy.recover(true)
   await copy.pay(newspaper(2n)).catch(() => {})
   expect(await verdictsAt(second, wallet)).toEqual(['11', '11', '11', '11', '11'])
-})
-
-it('tokens of an ended auditor stay stranded through a second backup', async () => {
-  const { first, second, kiosk, wallet } = await setUp({ paymentMs: 1_500 })
-  const [file, later] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'later.json')]
-  const bank = world.urlOf('bank')
-  const take = kiosk.till.take.bind(kiosk.till)
-  vi.spyOn(kiosk.till, 'take').mockImplementationOnce(async (...given) => {
-    await backUp(wallet, file, undefined)
-    return take(...given)
-  })
-  expect((await wallet.pay(newspaper(3n))).entry.state).toBe('delivered')
-  await Promise.all([wallet.close(), kiosk.stop()])
-  world.address('bank', nowhere)
-  expect(await verdictsAt(first, wallet)).toEqual(['11', '11', '11'])
-  await first.close()
-  await endFirstAuditor()
-  world.address('bank', bank)
-  const { dir } = wallet.home
-  const restore = async (from: string): Promise<Wallet> => {
-    await fs.rm(dir, { recursive: true })
-    await restoreWallet(from, dir, world.net.dir, undefined)
-    return atSecond()
-  }
-  const restored = await restore(file)
-  expect((await restored.recover()).problem).toMatchObject({ code: 'too_early' })
-  expect(restored.balance()).toMatchObject({ unchecked: 3, open: 0 })
-  await backUp(restored, later, undefined)
-  await restored.close()
-  const again = await restore(later)
-  await vi.waitFor(async () => expect((await again.recover()).problem).toBeUndefined(), { timeout: 10_000 })
-  await world.till('kiosk', { auditors: ['auditor-2'] })
-  await again.pay(newspaper(3n)).catch(() => {})
-  expect(await verdictsAt(second, wallet)).toEqual([])
 })
