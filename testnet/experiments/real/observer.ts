@@ -181,7 +181,7 @@ export class Observer {
     const pid = this.#field.pid(name)
     const isValidator = this.#field.validators.includes(name)
     const status = pid !== undefined && isValidator ? await this.#field.status(name) : undefined
-    if (status && !this.#adversaries.includes(name)) this.#noteSigned(status)
+    if (status && !this.#adversaries.includes(name)) this.#noteSigned(name, status)
     if (status) this.#noteTimeout(name, status)
     const state = pid === undefined ? 'dead' : isValidator ? (status?.state ?? 'silent') : 'running'
     const [height, view] = [status?.height ?? 0, status?.view ?? 0]
@@ -204,11 +204,11 @@ export class Observer {
     this.#recorder.see({ type: 'timeout', node, timeoutMs })
   }
 
-  /** Votes that a node holds of others, as far as it shows them. */
-  #noteSigned({ view, notarized, nullified }: NodeStatus): void {
+  /** Votes that a node holds of others, as far as it shows them. Its own may not be on disk yet, and have not left it. */
+  #noteSigned(holder: string, { view, notarized, nullified }: NodeStatus): void {
     const see = (node: string, kind: 'notarize' | 'nullify', digest: string, outcome: string): void => {
       const key = `${node} ${view} ${kind} ${digest} ${outcome}`
-      if (this.#signed.has(key)) return
+      if (node === holder || this.#signed.has(key)) return
       this.#signed.add(key)
       this.#recorder.see({ type: 'signed', node, view, kind, digest, outcome })
     }
