@@ -411,3 +411,21 @@ describe('a restored wallet', () => {
     expect((await restored.pay(newspaper('kiosk', 4n))).entry.state).toBe('delivered')
   })
 })
+
+it('a recovery repeats no order that failed while it ran, because its bank may have lost its store since', async () => {
+  const { world } = await setUp(20)
+  const { till } = await world.till('kiosk')
+  const wallet = await world.wallet('alice', 10)
+  await wallet.withdraw(1)
+  const taking = vi.spyOn(till, 'take').mockRejectedValueOnce(new Error('out of order'))
+  await wallet.pay(newspaper('kiosk', 1n))
+  const issuing = vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new Error('out of order'))
+  taking.mockImplementationOnce(async (...given) => {
+    await wallet.withdraw(2).catch(() => {})
+    return till.take(...given)
+  })
+  await wallet.recover()
+  expect(issuing).toHaveBeenCalledOnce()
+  await wallet.recover()
+  expect(tokensOf(wallet)).toBe(2)
+})

@@ -304,8 +304,10 @@ export class Wallet {
     )
     // the bank was not asked about tokens that have arrived or become free just now
     if (outcomes.length > 0) this.#isCurrent = undefined
-    // returns that came of them
-    const began = this.book.openEntries.filter(({ number }) => !outcomes.some(({ entry }) => entry.number === number))
+    // returns that came of them; an order that was begun meanwhile must not be repeated before its bank is asked
+    const began = this.book.openEntries.filter(
+      ({ kind, number }) => kind === 'return' && !outcomes.some(({ entry }) => entry.number === number),
+    )
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
     const old = mayBeOld ? await this.#checkStore().then(() => undefined, toMupibError) : undefined
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
