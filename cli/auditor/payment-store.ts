@@ -135,8 +135,20 @@ export class PaymentStore {
   /** Yields a user's payments, the most recently signed first. */
   async *marksOf(user: Uint8Array): AsyncGenerator<PaymentMark> {
     const range = actorRange(actorPrefixes.paymentByUser, user)
-    for await (const [key, signature] of this.#database.iterate({ ...range, reverse: true }))
-      yield { time: numberOfKey(key.subarray(0, -32)), digest: toHex(key.subarray(-32)), signature }
+    // one row at a time: the first nearly always does, and a scan would read a thousand ahead
+    for (let lt: Uint8Array | undefined = range.lt; lt; ) {
+      const rows: AsyncIterable<[Uint8Array, Uint8Array]> = this.#database.iterate({
+        ...range,
+        lt,
+        reverse: true,
+        limit: 1,
+      })
+      lt = undefined
+      for await (const [key, signature] of rows) {
+        lt = key
+        yield { time: numberOfKey(key.subarray(0, -32)), digest: toHex(key.subarray(-32)), signature }
+      }
+    }
   }
 
   /** `auditor` is the own name. A payment for another one does not become its holder's newest: any vendor can show one. */
