@@ -4,11 +4,12 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { decodeRecord, type SignedRecord, type TokenBlock } from '../../proto/records.ts'
+import type { TokenBlock } from '../../proto/records.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import { verifyPayload } from '../../proto/token.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { lostRecord } from '../shared/decided-records.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { unsignedPayment } from '../shared/payment.ts'
@@ -98,9 +99,7 @@ export async function recoverBlock(
 ): Promise<Change> {
   const { store, home } = context
   const { user, number, digest } = lost
-  const [bytes, decided] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
-  if (!bytes || !decided) throw new MupibError('unreachable', `no validator has block ${number} of user ${user}`)
-  const signed = decodeRecord(bytes) as SignedRecord<TokenBlock>
+  const { signed, decided } = await lostRecord<TokenBlock>(client, digest, `block ${number} of user ${user}`)
   const { record } = signed
   const mayBeThiefs = home.members.isRevoked(record.signer)
   if (!mayBeThiefs && record.transactions.some(({ time }) => time > store.recoveredAt()))

@@ -5,7 +5,8 @@ import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
-import { decodeRecord, type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
+import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
+import { lostRecord } from '../shared/decided-records.ts'
 import { authorityKinds } from '../shared/member-book.ts'
 import type { AuthorityHome } from './home.ts'
 import {
@@ -130,14 +131,13 @@ async function fetchMissing(
       digest = decidedRecord(home, kind, number).signed.record.previous
       continue
     }
-    const [bytes, answer] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
-    if (!bytes || !answer) throw new MupibError('unreachable', `no validator shows ${kind} ${number} yet`)
-    const record = decodeRecord(bytes).record as AuthorityRecord
+    const { signed, decided } = await lostRecord<AuthorityRecord>(client, digest, `${kind} ${number}`)
+    const { record } = signed
     digest = record.previous
     progress(`takes ${kind} ${number} from the ledger: this folder lacks it`)
     const der = record.kind === 'membership' ? record.certificateDer : undefined
     // signed again, because the digest does not cover the signature that came with it
-    keepDecision(home, { signed: signRecord(record, home.key), certificate: der && parseCertificate(der) }, answer)
+    keepDecision(home, { signed: signRecord(record, home.key), certificate: der && parseCertificate(der) }, decided)
   }
 }
 

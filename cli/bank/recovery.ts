@@ -4,7 +4,8 @@ import type { LedgerClient } from '../../node/client/types.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
-import { decodeRecord, type Publication, type Return, type SignedRecord } from '../../proto/records.ts'
+import type { Publication, Return, SignedRecord } from '../../proto/records.ts'
+import { lostRecord } from '../shared/decided-records.ts'
 import type { KeptAnswer } from '../shared/own-record-store.ts'
 import type { Head } from '../shared/sequence.ts'
 import { lostIssueEvent } from './accounts.ts'
@@ -29,9 +30,7 @@ async function lostRecords<T extends Publication | Return>(
   const lost: LostRecord<T>[] = []
   let { number, digest } = newest
   while (number > 0 && !records.record(kind, number)) {
-    const [bytes, kept] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
-    if (!bytes || !kept) throw new MupibError('unreachable', `no validator has ${kind} ${number}`)
-    const signed = decodeRecord(bytes) as SignedRecord<T>
+    const { signed, decided: kept } = await lostRecord<T>(client, digest, `${kind} ${number}`)
     lost.push({ signed, kept })
     number -= 1
     digest = signed.record.previous

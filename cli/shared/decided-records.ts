@@ -1,10 +1,10 @@
-// Fetches the bytes of decided records, retrying until a validator has them.
+// Fetches decided records: many, retrying until a validator has them, or one with its answer.
 import { setTimeout } from 'node:timers/promises'
 import { clientSettings } from '../../node/client/settings.ts'
-import type { LedgerClient } from '../../node/client/types.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { decodeRecord, type SignedRecord } from '../../proto/records.ts'
+import { decodeRecord, type LedgerRecord, type SignedRecord } from '../../proto/records.ts'
 import { unlessAborted } from './interrupt.ts'
 
 /** Records fetched at once. */
@@ -37,4 +37,18 @@ async function decidedRecord(digest: Digest, { client, signal, onMissing }: Aski
     const { retryFirstMs, retryCapMs } = clientSettings
     await setTimeout(Math.min(retryCapMs, retryFirstMs * 2 ** attempt), undefined, { signal })
   }
+}
+
+/**
+ * Fetches an own record that a store lacks, with its answer. The digest vouches for its kind. Throws `unreachable`,
+ * naming `what`, if no validator has both yet.
+ */
+export async function lostRecord<T extends LedgerRecord>(
+  client: LedgerClient,
+  digest: Digest,
+  what: string,
+): Promise<{ readonly signed: SignedRecord<T>; readonly decided: VerifiedAnswer }> {
+  const [bytes, decided] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
+  if (!bytes || !decided) throw new MupibError('unreachable', `no validator has ${what}`)
+  return { signed: decodeRecord(bytes) as SignedRecord<T>, decided }
 }
