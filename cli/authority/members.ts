@@ -33,13 +33,11 @@ export function knownMembers(home: AuthorityHome): KnownMember[] {
 
 /** Finds a member by name. Throws `not_found`. */
 export function memberNamed(home: AuthorityHome, name: string): KnownMember {
-  const member = knownMembers(home).find(known => known.name === name)
+  const members = knownMembers(home)
+  const member = members.find(known => known.name === name)
   if (member) return member
-  throw new MupibError('not_found', `no member is called ${name}`, {
-    hint: `there are: ${knownMembers(home)
-      .map(known => known.name)
-      .join(', ')}`,
-  })
+  const names = members.map(known => known.name).join(', ')
+  throw new MupibError('not_found', `no member is called ${name}`, { hint: `there are: ${names}` })
 }
 
 /** Returns the certificates on the ledger for a key, oldest first. */

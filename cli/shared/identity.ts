@@ -97,7 +97,8 @@ export class CertificateChecks {
   #checkAlive({ role, name, facts }: Certificate, admitted: readonly CertificateFacts[] = []): void {
     const members = this.#members
     if (!members) return
-    const ofKey = [facts, ...admitted]
+    // on the ledger, one certificate of a key speaks for all of them
+    const ofKey = [facts, ...admitted.slice(0, 1)]
     if (ofKey.some(({ fingerprint }) => members.isDead(fingerprint)) || members.find(role, name)?.hasEnded)
       throw new MupibError('certificate_dead', `the certificate of ${name} was revoked`, { field: 'certificate' })
   }

@@ -11,7 +11,7 @@ const zeroTailBytes = 16
 const fullType = 1
 const firstType = 2
 const middleType = 3
-const lastType = 4 // 3 is a middle part
+const lastType = 4
 
 /** The contents of a log file, and where its last record breaks off, if it does. */
 export interface LogScan {
