@@ -324,12 +324,17 @@ describe('with a key that was replaced', () => {
     await expect(buy(key, 50)).rejects.toMatchObject({ code: 'insufficient_funds' })
   })
 
-  it('lost tokens of a replaced key are paid from the money that bought them', async () => {
+  /** Money arrives for Alice's old key after she has a new one. The store is copied then. */
+  async function withMoneyUnderOldKey(amount: bigint) {
     await open('alice', 0)
-    const { certificate, key } = await rekey()
-    await bank.openAccount(certificate)
-    await bank.deposit(toHex(alice.publicKey), createAmount(50n), 'standing order')
-    const copy = store.snapshot()
+    const next = await rekey()
+    await bank.openAccount(next.certificate)
+    await bank.deposit(toHex(alice.publicKey), createAmount(amount), 'standing order')
+    return { ...next, copy: store.snapshot() }
+  }
+
+  it('lost tokens of a replaced key are paid from the money that bought them', async () => {
+    const { key, copy } = await withMoneyUnderOldKey(50n)
     await buy(alice, 50)
     await restart(copy)
     const after = { old: balance(alice), faults: await faults() }
@@ -338,11 +343,7 @@ describe('with a key that was replaced', () => {
   })
 
   it("a replaced key does not spend the money for its heir's lost token behind a stranger's", async () => {
-    await open('alice', 0)
-    const { certificate, key } = await rekey()
-    await bank.openAccount(certificate)
-    await bank.deposit(toHex(alice.publicKey), createAmount(1n), 'standing order')
-    const copy = store.snapshot()
+    const { certificate, key, copy } = await withMoneyUnderOldKey(1n)
     await bank.openAccount(certificate)
     for (const [name, money] of Object.entries({ first: 1_000, second: 2 })) await open(name, money)
     const bought = await Promise.all([buy(userKey('first'), 1_000), buy(userKey('second'), 2), buy(key, 1)])

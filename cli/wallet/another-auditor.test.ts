@@ -10,6 +10,8 @@ import { type Auditor, transactionsOf } from '../auditor/auditor.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
+import type { Sale } from '../vendor/store.ts'
+import type { Till } from '../vendor/till.ts'
 import { backUp, restoreWallet } from './operations.ts'
 import { WalletStore } from './store.ts'
 import type { Wallet } from './wallet.ts'
@@ -47,15 +49,24 @@ async function verdictsAt(auditor: Auditor, { home }: Wallet): Promise<string[]>
   return block ? transactionsOf(block).flatMap(({ tokens }) => tokens.map(({ verdict }) => verdict)) : []
 }
 
+async function payAndClose(wallet: Wallet, till: Till): Promise<Sale> {
+  const { entry } = await wallet.pay(newspaper(1n))
+  await wallet.close()
+  return till.sale(entry.digest)
+}
+
+/** Has a vendor present a sale to an auditor that its payment does not name. */
+function misdirect({ given, presentation }: Sale, { home }: Till, auditor: Auditor) {
+  const misled = signStatement({ ...presentation.statement, auditor: auditor.home.name }, home.key)
+  return auditor.intake.present({ ...given, presentation: misled }, home.certificate)
+}
+
 it('pays there although a vendor has shown it a payment for the first', async () => {
   const { second, kiosk, wallet } = await setUp()
-  const { given, presentation } = kiosk.till.sale((await wallet.pay(newspaper(1n))).entry.digest)
-  await wallet.close()
-  const { key, certificate } = kiosk.till.home
-  const misled = signStatement({ ...presentation.statement, auditor: 'auditor-2' }, key)
-  const { statement } = await second.intake.present({ ...given, presentation: misled }, certificate)
+  const sale = await payAndClose(wallet, kiosk.till)
+  const { statement } = await misdirect(sale, kiosk.till, second)
   expect(statement.reason).toBe('wrong_auditor')
-  const { holder, time, signature } = given.payment
+  const { holder, time, signature } = sale.given.payment
   const { payments } = second.context.store
   expect(await payments.marksOf(holder).next()).toMatchObject({ done: true })
   // as an earlier version left it
@@ -124,12 +135,9 @@ it("an earlier version's mark for another auditor hides no payment from an old c
   await original.pay(newspaper(1n))
   await original.close()
   const moved = await atSecond()
-  const { given, presentation } = kiosk.till.sale((await moved.pay(newspaper(1n))).entry.digest)
-  await moved.close()
-  const { key, certificate } = kiosk.till.home
-  const misled = signStatement({ ...presentation.statement, auditor: 'auditor' }, key)
-  const { statement } = await first.intake.present({ ...given, presentation: misled }, certificate)
-  const { holder, time, signature } = given.payment
+  const sale = await payAndClose(moved, kiosk.till)
+  const { statement } = await misdirect(sale, kiosk.till, first)
+  const { holder, time, signature } = sale.given.payment
   const mark = first.context.store.payments.putMark(holder, { digest: statement.payload, time, signature })
   await first.context.write([{ operations: [mark] }])
   restoreCopy(wallet.home.store)
@@ -139,13 +147,10 @@ it("an earlier version's mark for another auditor hides no payment from an old c
 
 it("a vendor that shows payments for the first auditor does not use up the user's allowance at the second", async () => {
   const { second, kiosk, wallet } = await setUp()
-  const { given, presentation } = kiosk.till.sale((await wallet.pay(newspaper(1n))).entry.digest)
-  await wallet.close()
-  const { key, certificate } = kiosk.till.home
-  const misled = signStatement({ ...presentation.statement, auditor: 'auditor-2' }, key)
+  const sale = await payAndClose(wallet, kiosk.till)
   // stands for a history of 32,000 payments or 335,000 tokens
   weighNextRefusal()
-  await second.intake.present({ ...given, presentation: misled }, certificate)
+  await misdirect(sale, kiosk.till, second)
   vi.restoreAllMocks()
   const { entry } = await (await atSecond()).pay({ ...newspaper(1n), deadlineMs: 1_000 })
   expect([entry.state, kiosk.till.sale(entry.digest).reason]).toEqual(['delivered', ''])
