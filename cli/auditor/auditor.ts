@@ -73,12 +73,12 @@ export class Auditor {
   readonly intake: Intake
   readonly channels: Channels
   readonly members: MemberBook
+  readonly storeCheck: StoreCheck
   readonly #parts: Parts
-  readonly #storeCheck: StoreCheck
 
   private constructor(parts: Parts) {
     this.#parts = parts
-    this.#storeCheck = new StoreCheck(parts.context, parts.checks)
+    this.storeCheck = new StoreCheck(parts.context, parts.checks)
     this.home = parts.context.home
     this.context = parts.context
     this.checks = parts.checks
@@ -117,7 +117,7 @@ export class Auditor {
   async #resume(recover: boolean): Promise<void> {
     const { context, client, book, queues, outbox, channels } = this.#parts
     await book.catchUp()
-    await (recover ? takeUpLost(context, client, this.#parts) : this.#storeCheck.run())
+    await (recover ? takeUpLost(context, client, this.#parts) : this.storeCheck.run())
     await queues.load()
     book.onChange((user, isLost) => (isLost ? queues.noteLost(user) : queues.noteTrust(user)))
     queues.resume()
@@ -196,7 +196,7 @@ export class Auditor {
     authorizations.close()
     await shutDown(
       () =>
-        Promise.all([this.#storeCheck.close(), outbox.close(), follower.close(), book.close(), channels.book.stop()]),
+        Promise.all([this.storeCheck.close(), outbox.close(), follower.close(), book.close(), channels.book.stop()]),
       () => members.close(),
       () => client.close(),
       () => channels.close(),

@@ -10,7 +10,7 @@ import { readAuditorStatement } from '../shared/authorization.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
 import { factsOf } from './check.ts'
-import type { Change, Context } from './context.ts'
+import type { AuditorHome, Change, Context } from './context.ts'
 import { totalOf } from './exposure.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
@@ -37,6 +37,21 @@ const decisionMsMax = 60_000
 const isInTime = ({ tokens }: PresentedPayment): boolean =>
   tokens.every(({ group }) => Date.now() + decisionMsMax < group.expiry)
 
+/** Returns what somebody shows if this auditor signed it and it is about this payment; undefined otherwise. */
+export function ownStatement<K extends 'authorization' | 'transfer'>(
+  home: AuditorHome,
+  kind: K,
+  shown: unknown,
+  digest: Digest,
+) {
+  try {
+    return shown === undefined ? undefined : readAuditorStatement(kind, shown, home, home.name, digest, 'another')
+  } catch (error) {
+    if (error instanceof MupibError) return undefined
+    throw error
+  }
+}
+
 export class LostPayments {
   readonly #context: Context
   readonly #parts: LostPaymentParts
@@ -59,7 +74,7 @@ export class LostPayments {
         ? { approval: known, isOpen: known.statement.block === 0 && this.#isUsable(payment) }
         : undefined
     if (known && known.statement.reason !== storeLost) return undefined
-    const approval = this.#own('authorization', shown?.authorization, digest)
+    const approval = ownStatement(this.#context.home, 'authorization', shown?.authorization, digest)
     if (approval?.statement.answer === 'approved') return { approval, isOpen: !known && this.#isUsable(payment) }
     return !known && payment.time <= this.#context.store.recoveredAt()
       ? { approval: undefined, isOpen: false }
@@ -69,17 +84,6 @@ export class LostPayments {
   /** A restored wallet that was told that its tokens are unused may have spent them again, and would be charged. */
   #isUsable(payment: PresentedPayment): boolean {
     return isInTime(payment) && payment.time > this.#context.store.vouchedUpTo(toHex(payment.holder))
-  }
-
-  /** Returns the statement if this auditor signed it and it is about this payment; undefined otherwise. */
-  #own<K extends 'authorization' | 'transfer'>(kind: K, shown: unknown, digest: Digest) {
-    const { home } = this.#context
-    try {
-      return shown === undefined ? undefined : readAuditorStatement(kind, shown, home, home.name, digest, 'another')
-    } catch (error) {
-      if (error instanceof MupibError) return undefined
-      throw error
-    }
   }
 
   /** Restores a payment as `find` returned it. Throws `rate_limited`. */
@@ -102,7 +106,7 @@ export class LostPayments {
     const payee = toHex(vendor.facts.publicKey)
     const facts = factsOf(payment, home.members)
     const worth = totalOf(facts.worth)
-    const ordered = this.#own('transfer', shown?.transfer, digest)
+    const ordered = ownStatement(home, 'transfer', shown?.transfer, digest)
     const transfer =
       ordered && [payee, ...vendor.replacedKeys].includes(toHex(ordered.statement.payee)) ? ordered : undefined
     const changes = (): Change[] => [

@@ -41,6 +41,9 @@ export function createAuditorServer(
 ): FastifyInstance {
   const server = createServer(options)
   server.setSchemaErrorFormatter(schemaFault)
+  server.addHook<{ Querystring: { newest?: unknown } }>('preHandler', async ({ caller, query: { newest } }) => {
+    if (caller?.role === 'vendor' && typeof newest === 'string') await auditor.storeCheck.hear(caller.name, newest)
+  })
   addPartyRoutes(server, auditor, operations)
   addOperatorRoutes(server, operations)
   addTokenStateRoute(server, auditor)

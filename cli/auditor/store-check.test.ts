@@ -1,13 +1,15 @@
-// An auditor whose store lacks payments and no blocks, so that only a bank can tell.
+// An auditor whose store lacks payments and no blocks, so that only a bank or a till can tell.
 import * as fs from 'node:fs'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
-import { signStatement } from '../../proto/statements.ts'
+import { type Authorization, signStatement } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { Bank } from '../bank/bank.ts'
+import { MemberNews } from '../shared/member-news.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, writeHome } from '../testing/homes.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
+import { VendorStore } from '../vendor/store.ts'
 import type { PaymentEntry } from '../wallet/entries.ts'
 import type { Wallet } from '../wallet/wallet.ts'
 import { Auditor } from './auditor.ts'
@@ -19,8 +21,11 @@ let kiosk: ServedTill
 let wallet: Wallet
 let auditor: Auditor
 let bankUrl: string
+/** Tills show nothing until this is restored, so that the bank is the only witness. */
+let shown: MockInstance<VendorStore['newestOf']>
 
 beforeEach(async () => {
+  shown = vi.spyOn(VendorStore.prototype, 'newestOf').mockReturnValue(undefined)
   world = await PartyWorld.start([], { driftMs: 1, idleMs: 100 })
   second = await world.addBank('bank-2')
   await world.auditor(20)
@@ -31,7 +36,7 @@ beforeEach(async () => {
   bankUrl = world.urlOf('bank')
   auditor = await world.restartAuditor(keepCopy)
 })
-afterEach(() => world.close())
+afterEach(() => world.close().finally(() => shown.mockRestore()))
 
 const behind = { code: 'store_behind' }
 const asItIs = (): void => {}
@@ -183,4 +188,45 @@ it('puts no lost payment into a block once it has called its tokens unused', asy
   await world.till('kiosk')
   await vi.waitFor(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
   expect(auditor.status()).toMatchObject({ queued: 0 })
+})
+
+describe('with a till as the only witness', () => {
+  beforeEach(() => shown.mockRestore())
+
+  it('stops although nothing is sold, and has the sale back after its recovery', async () => {
+    const { digest } = await buy(3n)
+    await restartWithoutBank(restoreCopy)
+    await expect(auditor.failed).rejects.toMatchObject({ ...behind, message: expect.stringContaining('kiosk') })
+    await expect(world.restartAuditor(asItIs)).rejects.toMatchObject(behind)
+    bankIsBack()
+    auditor = await world.restartAuditor(asItIs, true)
+    await vi.waitFor(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
+    await buy(2n)
+    expect(auditor.status()).toMatchObject({ queued: 2 })
+  })
+
+  it('answers no new payment, which would hide the lost one', async () => {
+    await buy(3n)
+    await kiosk.stop()
+    const follow = vi.spyOn(MemberNews.prototype, 'follow').mockReturnValue()
+    await world.till('kiosk').finally(() => follow.mockRestore())
+    await restartWithoutBank(restoreCopy)
+    // it stays open until the wallet is closed
+    wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 2n }).catch(() => {})
+    await expect(auditor.failed).rejects.toMatchObject(behind)
+    expect(auditor.status()).toMatchObject({ payments: 0 })
+  })
+
+  it('goes on after a forged authorization, and after one that no recovery would cover', async () => {
+    const { digest } = await buy(3n)
+    const { statement } = auditor.context.store.payments.authorization(digest)!
+    const show = (changes: Partial<Authorization>, key = auditor.home.key): Promise<void> => {
+      const { signature, content } = signStatement({ ...statement, payload: 'ab'.repeat(32), ...changes }, key)
+      return auditor.storeCheck.hear('kiosk', toHex(signature) + toHex(content))
+    }
+    await show({}, kiosk.till.home.key)
+    await show({ time: auditor.context.store.recoveredAt() })
+    await show({ time: Date.now() + 600_000 })
+    await expect(show({})).rejects.toMatchObject({ code: 'stopped' })
+  })
 })

@@ -1,14 +1,17 @@
 // Finds out whether an auditor's store is an old copy or empty: the ledger has blocks signed by it that it does not know,
-// or a bank has paid vendors on its behalf. A bank that is away does not keep the auditor from starting, and is asked
-// until it answers.
+// a bank has paid vendors on its behalf, or a till holds an authorization. A bank that is away does not keep the auditor
+// from starting, and is asked until it answers.
 import { createBackoff } from '../../node/p2p/backoff.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { signatureBytes } from '../../proto/keys.ts'
 import type { Transfer } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { statementFromJson } from '../shared/authorization.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CallerIdentity } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import type { Context } from './context.ts'
+import { ownStatement } from './lost-payments.ts'
 import { newestTransfers } from './paid-transfers.ts'
 
 /** How long an auditor waits for its bank's answer, and at most until it asks again, in milliseconds. */
@@ -85,15 +88,37 @@ export class StoreCheck {
 
   /** Asks a bank for its newest transfers from before each of these times. Returns whether it has answered, or never will. Throws `store_behind`. */
   async #ask(bank: string, times: readonly number[]): Promise<boolean> {
-    const { store, home, log } = this.#context
+    const { home, log } = this.#context
     if (home.members.hasEnded('bank', bank)) return true
     const asked = Promise.all(times.map(time => newestTransfers(this.#caller, home, bank, time)))
     const newest = await asked.catch(error => log({ kind: 'bank_unasked', bank, code: toMupibError(error).code }))
     if (!newest) return false
     if (!newest.flat().some(({ statement }) => this.#isLost(statement))) return true
-    // or the next start would go ahead if the bank is away then
+    throw await this.#noteBehind(`${bank} has paid vendors for this auditor of whom its store knows nothing`)
+  }
+
+  /** Writes the loss down, or the next start would go ahead if its witness is away then. */
+  async #noteBehind(what: string): Promise<MupibError> {
+    const { store } = this.#context
     await this.#context.write([{ operations: [store.putRecovery({ at: store.recoveredAt(), isComplete: false })] }])
-    throw behind(`${bank} has paid vendors for this auditor of whom its store knows nothing`)
+    return behind(what)
+  }
+
+  /**
+   * Checks the newest authorization that a vendor holds: signature, then content, in hex. If it proves a loss, the auditor
+   * stops, and this throws `stopped`. Throws `malformed`.
+   */
+  async hear(vendor: string, newest: string): Promise<void> {
+    const context = this.#context
+    const { store, home } = context
+    const shown = { signature: newest.slice(0, 2 * signatureBytes), content: newest.slice(2 * signatureBytes) }
+    const { payload, time } = statementFromJson('authorization', shown).statement
+    // only what a recovery would cover counts, or the same authorization would stop the auditor again after it
+    const isCovered = time > store.recoveredAt() && time <= Date.now() + home.genesis.timing.driftMs
+    if (!isCovered || store.payments.authorization(payload) || !ownStatement(home, 'authorization', shown, payload))
+      return
+    context.stopOn(await this.#noteBehind(`${vendor} holds an authorization of this auditor that its store lacks`))
+    throw new MupibError('stopped', 'the auditor stops, because its store is an old copy')
   }
 
   #isLost({ payload, time, bank, signer }: Transfer): boolean {

@@ -39,6 +39,8 @@ interface Source {
 interface Losses {
   /** The last loss of a bank or an auditor that was dealt with; 0 if there was none. */
   of(name: string): number
+  /** What an auditor signed last, in hex. It is shown to the auditor, which may not know of its loss yet. */
+  newestOf(name: string): string | undefined
   /** Deals with a loss; what it throws has the auditor asked again. */
   heard(name: string, recoveredAt: number): Promise<void>
 }
@@ -100,7 +102,9 @@ export class MemberNews {
     const known = { membership: book.head('membership'), revocation: book.head('revocation') }
     const { losses } = this.#options
     const loss = losses && limitMs === undefined ? `&recoveredAt=${losses.of(name)}` : ''
-    const numbers = `membership=${known.membership.number}&revocation=${known.revocation.number}${loss}`
+    const newest = losses?.newestOf(name)
+    const shown = newest ? `&newest=${newest}` : ''
+    const numbers = `membership=${known.membership.number}&revocation=${known.revocation.number}${loss}${shown}`
     const limits = { signal: this.#closing.signal, ...(limitMs === undefined ? {} : { limitMs }) }
     const caller = { identity: identityOf(home), checks: this.#checks, ...limits }
     const told = await signedCall<Partial<Record<AuthorityKind, ToldPage>> & { readonly recoveredAt?: unknown }>(

@@ -18,7 +18,7 @@ const schema = route(
   {
     querystring: object(
       { membership: number, revocation: number },
-      { recoveredAt: number, wait: { type: 'string', enum: ['0', '1'] } },
+      { recoveredAt: number, newest: { type: 'string' }, wait: { type: 'string', enum: ['0', '1'] } },
     ),
   },
 )

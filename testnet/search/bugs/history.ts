@@ -127,7 +127,8 @@ export const formerBugs: readonly PlantedBug[] = [
   bugInLoss(
     'old-auditor-starts',
     'an auditor with an old store starts as if nothing had happened',
-    change('cli/auditor/auditor.ts', ': this.#storeCheck.run())', ': BUG || this.#storeCheck.run())'),
+    change('cli/auditor/auditor.ts', ': this.storeCheck.run())', ': BUG || this.storeCheck.run())'),
+    change('cli/auditor/store-check.ts', 'if (!isCovered ||', 'if (BUG || !isCovered ||'),
     change('cli/auditor/queues.ts', 'from < names.length; from', 'from < names.length && !BUG; from'),
   ),
   bugInLossOf(/^bank$/)(
