@@ -95,7 +95,7 @@ export class Intake {
   /**
    * Answers a payment that a vendor presents, or repeats the earlier answer. Throws if the payment cannot be
    * attributed to its user and the caller: `bad_signature`, `bad_certificate`, `certificate_dead`, `wrong_role`,
-   * `holder_mismatch`, `bad_input`; and `rate_limited`.
+   * `holder_mismatch`, `bad_input`; and `rate_limited`, `too_early`.
    */
   async present(presented: Presented, vendor: Certificate): Promise<SignedAuthorization> {
     const { payment, presentation } = presented
@@ -182,8 +182,18 @@ export class Intake {
       throw new MupibError('too_early', "the payment is dated ahead of this auditor's clock", { field: 'time' })
   }
 
+  /** Throws `too_early` if a lost store may have approved the payment, so that its tokens must not be freed. */
+  #checkUnanswered({ time }: PresentedPayment): void {
+    const { home, uncheckedUpTo } = this.#context
+    if (time <= uncheckedUpTo)
+      throw new MupibError('too_early', "the payment is not known here, and the auditor's store may be an old copy", {
+        hint: `ask again when ${home.own.bank} is back`,
+      })
+  }
+
   #take(digest: Digest, presented: Presented, vendor: Certificate): void {
     const { payment } = presented
+    if (Date.now() > payment.details.deadline) this.#checkUnanswered(payment)
     const { findings, authorizations, queues } = this.#parts
     const kept = this.#keptOf(presented, vendor)
     const { store, home } = this.#context
@@ -234,11 +244,8 @@ export class Intake {
     if (auditor !== this.#context.home.name) refuse('bad_input', `the payment is for ${auditor}`, 'auditor')
     if (!this.#parts.authorizations.known(digest)) {
       this.#checkNew(payment)
-      const { store, home, uncheckedUpTo } = this.#context
-      if (payment.time <= uncheckedUpTo)
-        throw new MupibError('too_early', "the payment is not known here, and the auditor's store may be an old copy", {
-          hint: `ask again when ${home.own.bank} is back`,
-        })
+      this.#checkUnanswered(payment)
+      const { store, home } = this.#context
       const recoveredAt = store.recoveredAt()
       // its vendor may have it from a store that is lost, and has as long to show it as a new payment has
       const isLost = payment.time <= recoveredAt
@@ -289,7 +296,8 @@ export class Intake {
     const authorization = kept && (wait ? await authorizations.after(digest, waitMsMax) : told)
     if (authorization) return authorization
     // After a recovery, nobody knows whose an approved payment is until its till has presented it again.
-    const denial = told?.statement.answer === 'approved' ? {} : { time }
+    const isUncertain = told?.statement.answer === 'approved' || this.#context.uncheckedUpTo > 0
+    const denial = isUncertain ? {} : { time }
     throw new MupibError('not_found', `no payment ${digest} was presented here`, denial)
   }
 

@@ -87,9 +87,15 @@ it('is refused although the bank has paid an older transfer last', async () => {
 })
 
 it('frees no tokens while its bank is away, stops when that is back, and signs no block then', async () => {
-  const { payment } = await buy(3n)
+  const { payment, digest } = await buy(3n)
   await restartWithoutBank(restoreCopy)
   expect(await later(stateOfFirstToken)).toBe('unsure')
+  // as from a till that has missed the lost store's answer
+  const { given, presentation } = kiosk.till.sale(digest)
+  const vendor = kiosk.till.home.certificate
+  const again = later(() => auditor.intake.present({ ...given, presentation }, vendor))
+  await expect(again).rejects.toMatchObject({ code: 'too_early' })
+  await expect(auditor.intake.authorization(digest, false, vendor)).rejects.not.toHaveProperty('fields.time')
   const inquiry = later(() => auditor.intake.inquire(payment, wallet.home.certificate))
   await expect(inquiry).rejects.toMatchObject({ code: 'too_early' })
   await buy(2n)
