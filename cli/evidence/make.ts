@@ -12,8 +12,7 @@ import type { SignedStatement, Statement, StatementKind } from '../../proto/stat
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { readOwnCertificate } from '../shared/actor-home.ts'
-import { parseBounded } from '../shared/bounded-json.ts'
-import { jsonBytesMax, readBytes, writeAtomic } from '../shared/files.ts'
+import { readJson, writeAtomic } from '../shared/files.ts'
 import { toJson } from '../shared/output.ts'
 import type { Claim, VerifiedEvidence } from './claims.ts'
 import { parseEvidence } from './evidence-file.ts'
@@ -89,15 +88,7 @@ function reading<T>(file: string, read: () => T): T {
   }
 }
 
-/** The files may come from the accused. */
-function readFile(file: string): unknown {
-  const bytes = readBytes(file, 'bad_input', jsonBytesMax)
-  try {
-    return parseBounded(bytes, bytes.length)
-  } catch (cause) {
-    throw new MupibError('bad_input', `${file} cannot be read: ${(cause as Error).message}`, { cause })
-  }
-}
+const readFile = (file: string): unknown => readJson(file, 'bad_input')
 
 const readProofFile = (file: string): VerdictProof => {
   const given = readFile(file)

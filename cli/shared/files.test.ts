@@ -48,6 +48,9 @@ describe('files', () => {
     expect(() => readJson(path.join(dir, 'none'), 'bad_config')).toThrow(withCode('bad_config'))
     fs.writeFileSync(path.join(dir, 'x'), '{')
     expect(() => readJson(path.join(dir, 'x'), 'bad_genesis')).toThrow(withCode('bad_genesis'))
+    // a member's file or a return comes from somebody else
+    writeAtomic(path.join(dir, 'x'), '{"name":{"toString":1}}')
+    expect(() => readJson(path.join(dir, 'x'), 'bad_input')).toThrow(withCode('bad_input'))
   })
 })
 

@@ -17,6 +17,7 @@ import { dirname, isAbsolute, join } from 'node:path'
 import { fromHex, toHex } from '../../proto/bytes.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { publicKeyBytes, signingKeyFromSeed } from '../../proto/keys.ts'
+import { parseBounded } from './bounded-json.ts'
 import { FieldReader } from './config.ts'
 import { toMupibError } from './errors.ts'
 
@@ -54,13 +55,14 @@ export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?
 /** Largest JSON file that is read, such as genesis, config or blocks. */
 export const jsonBytesMax = 16 * 1024 * 1024
 
-/** Reads and parses a JSON file. If it is not JSON, throws the given code with the position. */
+/** Reads and parses a JSON file, which may come from anybody. If it is not JSON, throws the given code with the position. */
 export function readJson(file: string, code: ErrorCode, hint?: string): unknown {
-  const text = Buffer.from(readBytes(file, code, jsonBytesMax, hint)).toString('utf8')
+  const bytes = readBytes(file, code, jsonBytesMax, hint)
   try {
-    return JSON.parse(text)
+    return parseBounded(bytes, bytes.length)
   } catch (error) {
-    throw new MupibError(code, `${file} is not JSON: ${(error as Error).message}`)
+    const fault = error instanceof MupibError ? 'cannot be read' : 'is not JSON'
+    throw new MupibError(code, `${file} ${fault}: ${(error as Error).message}`)
   }
 }
 
