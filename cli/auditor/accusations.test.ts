@@ -267,7 +267,14 @@ describe('an auditor', () => {
       expect(await present(user, sold, second)).toBe('declined')
     }
     expect(await newlyFound(spendAgain, second)).toEqual([])
-    const found = await newlyFound(() => serve(auditor), second)
+    // what the holder did not sign is no answer, and must not close the case
+    const { payload } = auditor.intake
+    const lying = vi.spyOn(auditor.intake, 'payload').mockImplementation((...asked) => {
+      const kept = payload.apply(auditor.intake, asked)
+      return { ...kept, payment: forged(kept.payment, world.net.ledger.network) }
+    })
+    expect(await newlyFound(() => serve(auditor), second)).toEqual([])
+    const found = await newlyFound(async () => lying.mockRestore(), second)
     expect(found).toEqual(['double_selling kiosk', `double_spending ${user.name} charged`])
   })
 

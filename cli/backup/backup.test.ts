@@ -83,6 +83,9 @@ it('copies a bank that is busy, and the copy starts as it is', async () => {
   })
   expect(fs.readdirSync(folder).filter(name => name.includes('copy'))).toEqual([])
   expect(fs.readdirSync(path.dirname(place))).toEqual(['monday'])
+  // a request that is repeated on the network finds the copy that is being read
+  await bank.call('POST', '/copies', { process: process.pid })
+  await expect(bank.call('POST', '/copies', { process: process.pid })).rejects.toMatchObject({ code: 'conflict' })
   await end(bank.child)
 
   const copy = await serveBank(path.join(place, 'bank'))
