@@ -52,6 +52,8 @@ export class Orders {
   /** Withdrawals are stored one after the other, so that each is compared with all before it. */
   readonly #receiving = new Turn()
   readonly #finding = new Turn()
+  /** Orders that have failed since their bank was last asked for its list, by number. */
+  readonly #failed = new Map<number, MupibError>()
 
   constructor(home: WalletHome, book: WalletBook, parties: Counterparties, news: MemberNews) {
     this.#home = home
@@ -79,6 +81,9 @@ export class Orders {
       await book.drop(entry)
       throw new MupibError('certificate_dead', `${bank} was removed, and fills no order any more`)
     }
+    // the bank may have filled it and lost its store since, which only a newer list shows
+    const failure = this.#failed.get(entry.number)
+    if (failure) throw failure
     let isUnsent = isNew
     try {
       await this.#news.refresh()
@@ -97,6 +102,7 @@ export class Orders {
     } catch (error) {
       const { code, fields } = toMupibError(error)
       if (isUnsent || orderRefusals.has(code) || fields.refunded === true) await book.drop(entry)
+      else this.#failed.set(entry.number, toMupibError(error))
       throw error
     }
   }
@@ -113,6 +119,7 @@ export class Orders {
   async #find(bank: string): Promise<void> {
     const book = this.#book
     const { members, own, seed } = this.#home
+    const failed = book.openEntries.filter(entry => this.#failed.has(entry.number) && book.bankOf(entry) === bank)
     const orders = readOrders(await this.#parties.bank(bank, 'GET', '/withdrawals'))
     const known = new Map<string, (number | undefined)[]>()
     for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
@@ -142,5 +149,6 @@ export class Orders {
       const found = { ...heading, order, count, publication: undefined }
       await (forgotten ? book.drop(forgotten, found) : book.note(found))
     }
+    for (const { number } of failed) this.#failed.delete(number)
   }
 }

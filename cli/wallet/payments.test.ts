@@ -10,10 +10,11 @@ import { toHex } from '../../proto/bytes.ts'
 import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
-import { restoreCopy } from '../testing/homes.ts'
+import { keepCopy, restoreCopy } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld } from '../testing/party-world.ts'
 import type { Withdrawal } from './entries.ts'
 import { backUp, createWallet, restoreWallet, withWallet } from './operations.ts'
+import { Orders } from './orders.ts'
 import { beginReturns } from './returns.ts'
 import { WalletStore } from './store.ts'
 import type { Wallet } from './wallet.ts'
@@ -428,4 +429,24 @@ it('a recovery repeats no order that failed while it ran, because its bank may h
   expect(issuing).toHaveBeenCalledOnce()
   await wallet.recover()
   expect(tokensOf(wallet)).toBe(2)
+})
+
+it('a recovery pays no second time for an order that failed after the bank had sent its list', async () => {
+  const { world } = await setUp(20, { idleMs: 100 })
+  const wallet = await world.wallet('alice', 10)
+  await world.restartBank(keepCopy)
+  const { find } = Orders.prototype
+  const finding = vi.spyOn(Orders.prototype, 'find').mockImplementation(async function (this: Orders, bank) {
+    finding.mockRestore()
+    await find.call(this, bank)
+    const issue = world.bank.issueFinal.bind(world.bank)
+    vi.spyOn(world.bank, 'issueFinal').mockImplementationOnce(order =>
+      issue(order).then(() => Promise.reject(new Error('out of order'))),
+    )
+    await wallet.withdraw(2).catch(() => {})
+    await world.restartBank(restoreCopy, true)
+  })
+  await wallet.recover(true)
+  await wallet.recover()
+  expect([tokensOf(wallet), world.moneyOf(wallet)]).toEqual([2, 8n])
 })
