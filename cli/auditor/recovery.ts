@@ -5,7 +5,7 @@ import type { LedgerClient } from '../../node/client/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { TokenBlock } from '../../proto/records.ts'
-import type { SignedStatement, Transfer } from '../../proto/statements.ts'
+import { type SignedStatement, storeLost, type Transfer } from '../../proto/statements.ts'
 import { verifyPayload } from '../../proto/token.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { identityOf } from '../shared/actor-home.ts'
@@ -13,10 +13,10 @@ import { lostRecord } from '../shared/decided-records.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { unsignedPayment } from '../shared/payment.ts'
-import type { Authorizations } from './authorizations.ts'
+import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
 import { paidTransfers } from './paid-transfers.ts'
-import { type Answer, pendingAnswer } from './rules.ts'
+import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
 import type { KeptOpenPayment, LostBlock } from './store.ts'
 
@@ -113,13 +113,16 @@ export async function recoverBlock(
   const terms = mayBeThiefs ? (store.user(user)?.terms ?? home.own.terms) : (record.terms ?? store.user(user)?.terms)
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
   const isSigned = transactions.map(({ payload, signature }) => verifyPayload(payload, record.user, signature))
-  const answerTo = (transaction: TransactionVerdict, at: number): Answer => {
+  const answerTo = (transaction: TransactionVerdict, at: number): AuthorizationParts => {
     // A thief's block shows no approval: nobody is paid for more than the user has given up.
     const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
     if (isUnpromised && !isSigned[at]) return { answer: 'declined', reason: 'block_invalid', block: number }
     // The verdict decided the pending payment. The others had been approved, whatever happened to their tokens.
-    const isPending = isUnpromised || (record.pending && at === transactions.length - 1)
-    return isPending ? pendingAnswer(transaction, number) : { answer: 'approved', block: number }
+    const byVerdict = pendingAnswer(transaction, number)
+    if (record.pending && at === transactions.length - 1) return byVerdict
+    // The block may be an own one after all, and any other reason would be evidence beside its approval.
+    if (isUnpromised && byVerdict.answer === 'declined') return { ...byVerdict, reason: storeLost }
+    return { answer: 'approved', block: number }
   }
   const ruled = transactions.flatMap((transaction, at) =>
     ruleOn(context, parts, paid, { transaction, known, answer: { ...answerTo(transaction, at), notBefore: time } }),
@@ -161,7 +164,7 @@ interface Implied {
   readonly transaction: TransactionVerdict
   /** The block's payments that the store has. */
   readonly known: readonly KeptOpenPayment[]
-  readonly answer: Answer & { readonly notBefore: number }
+  readonly answer: AuthorizationParts
 }
 
 /** Gives a payment of a lost block its answer, unless it has a final one, and settles it. */

@@ -55,7 +55,7 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   const answers: string[] = []
   for (const payment of [forged, stripped, genuine])
     answers.push(said(await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)))
-  expect(answers).toEqual(['declined invalid_tokens', 'declined block_invalid', 'approved'])
+  expect(answers).toEqual(['declined store_lost', 'declined block_invalid', 'approved'])
   await auditor.outbox.settled()
   expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(2n)
   expect(auditor.outbox.openRedemptions()).toEqual([])
@@ -64,6 +64,26 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   expect(auditor.context.store.user(user.key)!.terms.w0).toBe(6)
   await expect(trustFileJson(auditor, user.key)).rejects.toMatchObject({ code: 'conflict' })
   expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
+})
+
+it('does not contradict an approval in a block of its own that it must take for a thief’s', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const robbed = await world.auditor({})
+  const user = await world.user(1)
+  const url = world.urlOf('bank')
+  world.address('bank', 'http://127.0.0.1:9')
+  const bought = await world.buy(robbed, user, user.tokens.map(altered))
+  expect(bought.said).toBe('approved')
+  await robbed.flush()
+  await robbed.close()
+  world.address('bank', url)
+
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), createMemoryDatabase(), true)
+  world.onClose(() => auditor.close())
+  // any other reason would be evidence beside the approval
+  const again = await auditor.intake.present(world.presented(user, bought.payment), world.vendor.certificate)
+  expect(said(again)).toBe('declined store_lost')
 })
 
 it('submits again by itself what the ledger refuses for the old key', async () => {
