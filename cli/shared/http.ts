@@ -6,7 +6,7 @@ import { parseBounded } from './bounded-json.ts'
 import { exchange, type HttpReply } from './exchange.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
 import { toJson } from './output.ts'
-import { hasCode, isSigned, type PartyName, signRequest, verifyReply } from './signed-http.ts'
+import { hasCode, isSigned, type PartyName, type Replier, signRequest, verifyReply } from './signed-http.ts'
 
 /** How long a service may take to answer a request, in milliseconds. */
 const answerTimeoutMs = 120_000
@@ -32,7 +32,7 @@ export function errorIn(body: unknown): MupibError | undefined {
 }
 
 /** The party that is called. Its reply must come from there. */
-export interface Peer extends PartyName {
+export interface Peer extends Replier {
   readonly base: string
 }
 
@@ -170,12 +170,12 @@ export function signedCall<T>(
   })
 }
 
-/** Calls a party's own service as its operator, signing with the key of the service. */
+/** Calls a party's own service as its operator, signing with the key of the service and believing no other. */
 export function ownService(identity: Identity, base: string, limitMs = answerTimeoutMs) {
   const checks = new CertificateChecks(identity.roots)
   const { name, role } = identity.certificate
   // an operator's own lists may be long, and the service is trusted
   const caller = { identity, checks, limitMs, replyBytesMax: Number.POSITIVE_INFINITY }
   return <T>(method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> =>
-    signedCall(caller, { base, name, role }, method, path, body)
+    signedCall(caller, { base, name, role, publicKey: identity.key.publicKey }, method, path, body)
 }

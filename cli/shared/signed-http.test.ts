@@ -1,7 +1,7 @@
 // Signed requests and replies over a real socket: who may ask, and that nobody in between can change anything.
 
 import Fastify, { type FastifyInstance } from 'fastify'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
@@ -10,7 +10,7 @@ import type { SigningKey } from '../../proto/keys.ts'
 import type { Role } from '../../proto/records.ts'
 import { sodium } from '../../proto/sodium.ts'
 import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
-import { signedCall } from './http.ts'
+import { ownService, signedCall } from './http.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
 import { Members } from './members.ts'
 import { callerOf, createServer } from './server.ts'
@@ -152,6 +152,16 @@ describe('a signed request', () => {
     expect(await signedCall(as(bank), peer(), 'POST', '/deposits', { a: 1 })).toEqual({ by: 'bank', body: { a: 1 } })
     const namesake = await party('bank', 'vendor')
     expect(await code(signedCall(as(namesake), peer(), 'POST', '/deposits', {}))).toBe('wrong_role')
+  })
+
+  it('of an operator is answered only by the operator’s key, under any of its certificates', async () => {
+    const renewed = await party('bank', 'bank', 60)
+    expect(await code(ownService(renewed, base)('POST', '/deposits', {}))).toBe('answered')
+    const thief = createServer(as(await party('bank', 'bank', 30, 'former key')))
+    onTestFinished(() => thief.close())
+    thief.post('/deposits', { config: { access: ['bank'] } }, () => ({}))
+    const elsewhere = await thief.listen({ host: '127.0.0.1', port: 0 })
+    expect(await code(ownService(bank, elsewhere)('POST', '/deposits', {}))).toBe('bad_signature')
   })
 })
 

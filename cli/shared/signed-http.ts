@@ -3,7 +3,7 @@
 // reply's signature covers the request, including its signature. A caller that knows the service's certificate uses a
 // code under the key that the two share instead of a signature, and gets such a code back.
 import { randomUUID, timingSafeEqual } from 'node:crypto'
-import { bytesOfHex, toHex, Writer } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex, toHex, Writer } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Digest, digestOf, sha256, sha256Hex } from '../../proto/hash.ts'
@@ -32,6 +32,12 @@ export type Headers = Readonly<Record<string, string | string[] | undefined>>
 export interface PartyName {
   readonly role: Role
   readonly name: string
+}
+
+/** The party from which a reply must come. */
+export interface Replier extends PartyName {
+  /** If given, no other key will do. */
+  readonly publicKey?: Uint8Array
 }
 
 /** What a request's signature covers. */
@@ -249,7 +255,7 @@ export function checkBody({ facts }: ReceivedRequest, body: Uint8Array): void {
  */
 export function verifyReply(
   checks: CertificateChecks,
-  from: PartyName,
+  from: Replier,
   request: SentRequest,
   reply: { readonly status: number; readonly headers: Headers; readonly body: Uint8Array },
   now: number,
@@ -266,6 +272,10 @@ export function verifyReply(
   const signer = checks.check(certificateBytes(headerOf(headers, signedHeaders.certificate, /./)), [from.role], now)
   if (signer.name !== from.name)
     throw new MupibError('bad_signature', `the reply is signed by ${signer.name}, not by ${from.name}`)
+  if (from.publicKey && !bytesEqual(signer.facts.publicKey, from.publicKey))
+    throw new MupibError('bad_signature', `the reply is signed by another key of ${from.name}`, {
+      hint: 'if it has just got a new key, restart it',
+    })
   if (!verify('replySignature', bytesOfHex(digest), signer.facts.publicKey, signatureOf(headers)))
     throw new MupibError('bad_signature', `the reply is not what ${from.name} signed`)
   return signer
