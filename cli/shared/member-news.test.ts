@@ -1,7 +1,8 @@
 // Tills and wallets learn about members and revocations from banks and auditors, one of which may hide them.
 import * as path from 'node:path'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
@@ -9,6 +10,7 @@ import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
 import { backUp, restoreWallet } from '../wallet/operations.ts'
 import { readAuthorization } from './authorization.ts'
+import * as exchanges from './exchange.ts'
 import { CertificateChecks } from './identity.ts'
 import { createServer } from './server.ts'
 
@@ -114,6 +116,19 @@ describe('news of members', () => {
     admit(world.net, identity.certificate)
     await vi.waitUntil(() => world.bank.home.members.certificate(identity.certificate.facts.fingerprint))
     expect((await wallet.recover(true)).problem).toBeUndefined()
+  })
+
+  it('reaches a wallet that needs it over a link on which it takes three seconds', async () => {
+    const { certificate } = await identify(world.net, 'auditor', 'late')
+    admit(world.net, certificate)
+    await vi.waitUntil(() => world.bank.home.members.certificate(certificate.facts.fingerprint))
+    const { exchange } = exchanges
+    const slow = vi.spyOn(exchanges, 'exchange').mockImplementation(async request => {
+      if (request.limitMs < 3_000) throw new MupibError('timeout', 'too slow')
+      return exchange(request)
+    })
+    onTestFinished(() => slow.mockRestore())
+    expect((await world.wallet('alice', 10, { auditor: 'late' })).balance()).toMatchObject({ auditor: 'late' })
   })
 
   it('lets a wallet use an auditor that was admitted after genesis', async () => {

@@ -20,6 +20,8 @@ import type { PartyName } from './signed-http.ts'
 const refreshLimitMs = 2_000
 /** For how long it then asks nobody again, in milliseconds. */
 const freshMs = 10_000
+/** How long it waits for news without which it cannot go on, in milliseconds. */
+const neededLimitMs = 15_000
 
 interface ToldPage {
   readonly records: readonly string[]
@@ -87,8 +89,7 @@ export class MemberNews {
   static async open(options: NewsOptions): Promise<MemberNews> {
     const { members } = options.home
     const news = new MemberNews(options, await MemberBook.open(members, options.database))
-    if (news.#sources.some(({ role, name }) => !members.find(role, name))) await news.refresh()
-    for (const { role, name } of news.#sources) members.named(role, name)
+    await news.read(() => news.#sources.map(({ role, name }) => members.named(role, name)))
     return news
   }
 
@@ -183,19 +184,21 @@ export class MemberNews {
   }
 
   /**
-   * Reads something that others signed. If their certificate is not known here, asks for news and tries once more.
-   * `signer` is asked too: it may be the only one that answers.
+   * Reads something that others signed. If their certificate is not known here, asks for news and tries again. If that
+   * does not help, the link may be slow, so it asks once more with patience: `signer`, who has just answered, or everybody.
    */
   async read<T>(statement: () => T, signer?: PartyName): Promise<T> {
-    try {
-      return statement()
-    } catch (error) {
-      if (toMupibError(error).code !== 'not_admitted') throw error
-      await this.#refreshNow()
-      if ((signer?.role === 'bank' || signer?.role === 'auditor') && !this.#isOwn(signer.name))
-        await this.#learnAll({ role: signer.role, name: signer.name })
-      return statement()
-    }
+    const asked: readonly Source[] =
+      signer?.role === 'bank' || signer?.role === 'auditor' ? [{ role: signer.role, name: signer.name }] : this.#sources
+    const insist = () => Promise.all(asked.map(source => this.#learnAll(source, neededLimitMs)))
+    for (const learn of [() => this.#refreshNow(), insist])
+      try {
+        return statement()
+      } catch (error) {
+        if (toMupibError(error).code !== 'not_admitted') throw error
+        await learn()
+      }
+    return statement()
   }
 
   #refreshNow(): Promise<void> {
@@ -210,9 +213,9 @@ export class MemberNews {
     await Promise.all(this.#sources.map(source => this.#learnAll(source)))
   }
 
-  async #learnAll(source: Source): Promise<void> {
+  async #learnAll(source: Source, limitMs = refreshLimitMs): Promise<void> {
     try {
-      while (await this.#ask(source, refreshLimitMs));
+      while (await this.#ask(source, limitMs));
     } catch (error) {
       this.#failed(source, error)
     }
