@@ -20,6 +20,7 @@ import { checkForm } from '../ledger/form.ts'
 import { type ChainStore, forgottenRecordOperations, heldRecordOperations } from '../replica/chain-store.ts'
 import type { Executor } from '../replica/executor.ts'
 import type { WriteOp } from '../storage/database.ts'
+import { pendingRecordKey } from '../storage/keys.ts'
 import { FairQueue } from './fair-queue.ts'
 import type { Held, Mempool, RecordSequence } from './mempool.ts'
 
@@ -233,12 +234,16 @@ export class Admission {
   async restore(): Promise<void> {
     const { executor, mempool, chain } = this.#ports
     for (const { digest, isProposedOnly } of await chain.pendingRecords()) {
+      // A record that came again while it was becoming final has kept its mark.
+      if (chain.isDecided(digest)) {
+        this.#ports.write([{ type: 'delete', key: pendingRecordKey(digest) }])
+        continue
+      }
       const bytes = chain.recordBytes(digest)
       if (!bytes) throw new MupibError('store_corrupt', `the store is damaged: record ${digest} is missing`)
       const signed = ofStore(`record ${digest}`, () => decodeRecord(bytes))
       const sequence = executor.final.sequenceOf(signed)
-      // A record that came again while it was becoming final has kept its mark.
-      if (!sequence || chain.answer(digest)) continue
+      if (!sequence) continue
       // One that was given up stays on disk while a block names it, so there may be more than the quota allows.
       if (!isProposedOnly && mempool.add(signed, sequence.name) === 'added') this.#admit(signed)
       else mempool.add(signed, sequence.name, true)
