@@ -26,7 +26,8 @@ async function confirmed(question: string): Promise<boolean> {
 
 /**
  * Records the permission in the store of a stopped validator, after asking for confirmation on a terminal. Throws
- * `store_locked` while the validator runs, and `refused` if the operator says no or the store does not need it.
+ * `store_missing`, `store_locked` while the validator runs, and `refused` if the operator says no or the store does not
+ * need it.
  */
 export async function rejoinNode(
   configFile: string,
@@ -40,7 +41,10 @@ export async function rejoinNode(
     throw new MupibError('bad_config', `the key in ${config.key} is no validator's of this genesis`, {
       hint: 'check that config and genesis belong together',
     })
-  const database = await openLevelDatabase(config.store, { genesisHash: bytesOfHex(genesisHash(genesis)) })
+  const database = await openLevelDatabase(config.store, {
+    genesisHash: bytesOfHex(genesisHash(genesis)),
+    createIfMissing: false,
+  })
   try {
     if (!isSuspended(database))
       throw new MupibError(
