@@ -5,7 +5,8 @@ import { exitCodeOf, exitCodes } from '../shared/errors.ts'
 import { type Output, pairs, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import type { Entry } from './entries.ts'
-import type { Outcome, Purchase, Wallet, WalletSettings } from './wallet.ts'
+import type { Purchase } from './payments.ts'
+import type { Outcome, Wallet, WalletSettings } from './wallet.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const operationsModule = () => import('./operations.ts')

@@ -1,30 +1,22 @@
 // A wallet: withdraws tokens, pays with them, returns them, and finishes what was interrupted. Whatever it signs is
 // on disk before anybody sees it, and whatever it hears is verified before it counts. A library as well as the engine
 // of the commands, so nothing here prints.
-import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { setTimeout as pause } from 'node:timers/promises'
 import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { MupibError } from '../../proto/errors.ts'
-import { parseAmount } from '../../proto/money.ts'
-import { isoTime } from '../../proto/time.ts'
-import { signPayload } from '../../proto/token.ts'
+import type { MupibError } from '../../proto/errors.ts'
 import type { PartyHome } from '../shared/actor-home.ts'
-import { checkReceipt, readAuthorization, statementFromJson } from '../shared/authorization.ts'
 import { toMupibError } from '../shared/errors.ts'
-import { informationDigest, type PaymentInformation } from '../shared/information.ts'
 import { MemberNews } from '../shared/member-news.ts'
-import { type PresentedPayment, paymentDigest, presentedToJson, userPaymentToJson } from '../shared/payment.ts'
 import { WalletBook } from './book.ts'
-import { Counterparties, type KnownVendor } from './counterparties.ts'
+import { Counterparties } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
 import { Orders } from './orders.ts'
+import { Payments, type Purchase } from './payments.ts'
 import { checkRestored, refuseOldCopy } from './restored.ts'
 import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
-import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
 import { type Restoration, WalletStore } from './store.ts'
 
 export interface WalletSettings {
@@ -42,29 +34,10 @@ export interface WalletOptions {
   readonly database?: Database
 }
 
-export interface Purchase {
-  /** A vendor's name in services.json, its address, or `name@address`. */
-  readonly vendor: string
-  readonly item: string
-  /** In minor units; by default the vendor's listed price. */
-  readonly price?: bigint
-  /** Milliseconds from now until the auditor refuses the payment. */
-  readonly deadlineMs?: number
-}
-
 /** An entry after an attempt, and the problem that stopped it, if any. */
 export interface Outcome<T extends Entry = Entry> {
   readonly entry: T
   readonly problem: MupibError | undefined
-}
-
-const defaultDeadlineMs = 120_000
-
-/** A vendor's answer. Only the statements in it are trusted. */
-interface VendorReply {
-  readonly authorization?: unknown
-  readonly receipt?: unknown
-  readonly reason?: unknown
 }
 
 export class Wallet {
@@ -73,6 +46,7 @@ export class Wallet {
   readonly #parties: Counterparties
   readonly #news: MemberNews
   readonly #orders: Orders
+  readonly #payments: Payments
   readonly #ending = new AbortController()
   #isCurrent: Promise<void> | undefined
   /** Entries in progress, by number; nothing else works on them meanwhile. */
@@ -86,6 +60,7 @@ export class Wallet {
     setMaxListeners(0, this.#ending.signal)
     this.#parties = new Counterparties(home, news, this.#ending.signal)
     this.#orders = new Orders(home, book, this.#parties, news)
+    this.#payments = new Payments(home, book, this.#parties, news)
   }
 
   /** Opens the store. Open entries wait for `recover`. Throws what opening a store throws, `not_admitted`. */
@@ -137,64 +112,11 @@ export class Wallet {
    */
   async pay(purchase: Purchase): Promise<Outcome<PaymentEntry>> {
     const [vendor] = await Promise.all([this.#parties.offer(purchase.vendor), this.#news.refresh(), this.#checkStore()])
-    const { auditor, details, time } = this.#agree(purchase, vendor)
-    const { network, key } = this.home
-    const chosen = chooseTokens(this.book.usable, details.price, this.tokenValue, details.deadline)
-    const tokens = chosen.map(({ group, index, signature }) => ({ group, index, signature }))
-    const information = informationDigest(network, details)
-    const digest = paymentDigest(network, { auditor, time, information, tokens })
-    const payment: PresentedPayment = {
-      auditor,
-      time,
-      information,
-      signature: signPayload(digest, key),
-      tokens,
-      holder: key.publicKey,
-      details,
-    }
-    const { name, url, publicKey } = vendor
-    const entry: PaymentEntry = {
-      kind: 'payment',
-      number: this.book.nextNumber(),
-      time,
-      digest,
-      vendor: { name, url, publicKey },
-      payment,
-      state: 'open',
-      authorization: undefined,
-      receipt: undefined,
-    }
-    await this.book.note(entry, { type: 'pledge', to: digest, tokens })
-    const outcome = await this.#once(entry, () => this.#askVendor(entry, true))
+    const entry = await this.#payments.begin(purchase, vendor)
+    const outcome = await this.#once(entry, () => this.#payments.askVendor(entry, true))
     // the vendor may have changed its prices
-    if (outcome.problem) this.#parties.forgetOffer(url)
+    if (outcome.problem) this.#parties.forgetOffer(vendor.url)
     return outcome
-  }
-
-  /** Returns price, auditor and deadline of a purchase. Throws `usage`, `refused`, `certificate_dead`. */
-  #agree(
-    purchase: Purchase,
-    vendor: KnownVendor,
-  ): { readonly auditor: string; readonly details: PaymentInformation; readonly time: number } {
-    const { auditor } = this.home.own
-    const { paymentMs } = this.home.genesis.timing
-    const { item, deadlineMs = Math.min(defaultDeadlineMs, paymentMs) } = purchase
-    const listed = vendor.prices[item]
-    const price = purchase.price ?? (listed === undefined ? undefined : parseAmount(listed))
-    if (price === undefined)
-      throw new MupibError('usage', `${vendor.name} lists no price of "${item}"`, { hint: 'say it with --price' })
-    if (listed !== undefined && price !== parseAmount(listed))
-      throw new MupibError('refused', `${vendor.name} sells "${item}" for ${listed}, not for ${price}`)
-    if (!vendor.auditors.includes(auditor))
-      throw new MupibError('refused', `${vendor.name} does not accept the auditor ${auditor}`, {
-        hint: `it accepts: ${vendor.auditors.join(', ')}`,
-      })
-    if (!(deadlineMs > 0 && deadlineMs <= paymentMs))
-      throw new MupibError('usage', `the deadline of a payment is at most ${paymentMs} ms ahead in this network`)
-    const time = Date.now()
-    this.home.members.current('auditor', auditor, time)
-    const nonce = randomBytes(16).toString('hex')
-    return { auditor, time, details: { vendor: vendor.name, item, price, nonce, deadline: time + deadlineMs } }
   }
 
   /** Works on an entry, alone. If that fails, returns the problem with the entry as far as it came. */
@@ -213,76 +135,6 @@ export class Wallet {
 
   #latest<T extends Entry>(entry: T): T {
     return (this.book.openEntries.find(({ number }) => number === entry.number) as T | undefined) ?? entry
-  }
-
-  /**
-   * Sends the payment, always with the same bytes, while the auditor may still accept it. Afterwards asks what
-   * happened to it.
-   */
-  async #askVendor(entry: PaymentEntry, wait: boolean): Promise<PaymentEntry> {
-    const { vendor, payment, digest } = entry
-    const query = wait ? '?wait=1' : ''
-    const body = userPaymentToJson({ certificate: this.home.certificate.der, payment })
-    const reply =
-      Date.now() <= payment.details.deadline
-        ? await this.#parties.vendor<VendorReply>(vendor, 'POST', `/payments${query}`, body)
-        : await this.#parties.vendor<VendorReply>(vendor, 'GET', `/payments/${digest}${query}`)
-    return this.#hear(entry, reply, 'another')
-  }
-
-  /** Updates a payment from what somebody says about it, using only statements that are valid. */
-  async #hear(
-    entry: PaymentEntry,
-    { authorization: said, receipt: shown }: VendorReply,
-    toldBy: 'auditor' | 'another' = 'auditor',
-  ): Promise<PaymentEntry> {
-    const { network } = this.home
-    const { digest, payment } = entry
-    const { item } = payment.details
-    // a final authorization is not replaced
-    const isLast = entry.authorization !== undefined && entry.authorization.statement.answer !== 'pending'
-    const heard =
-      isLast || said === undefined
-        ? undefined
-        : await this.#news
-            .read(() => readAuthorization(said, this.home, payment.auditor, digest, toldBy))
-            .catch((error: unknown) => {
-              // the vendor's receipt holds whatever has become of the auditor
-              if (shown === undefined || toMupibError(error).code !== 'certificate_dead') throw error
-              return undefined
-            })
-    const given = entry.receipt || shown === undefined ? undefined : statementFromJson('receipt', shown)
-    const vendor = given ? this.#parties.signerOf(given, entry.vendor) : entry.vendor
-    if (given) checkReceipt(given, network, vendor, digest, item)
-    const receipt = given ?? entry.receipt
-    const authorization = heard ?? entry.authorization
-    const next = paymentState({ answer: authorization?.statement.answer, outcome: receipt?.statement.outcome })
-    const wasOpen = entry.state === 'open'
-    const state = wasOpen || next === 'delivered' ? next : entry.state
-    if (authorization === entry.authorization && receipt === entry.receipt) return entry
-    const change = wasOpen ? eventOf(state) : undefined
-    if (change === 'free') await this.#outlast(authorization!.statement.time)
-    const told: PaymentEntry = { ...entry, vendor, authorization, receipt, state }
-    await this.book.note(told, change && this.#eventFor(entry, change))
-    return told
-  }
-
-  /**
-   * Waits until the date of a rejection has passed. An auditor that dated it after a later use of the tokens could put
-   * the payment into a block after all, and the rejection would prove nothing (U3). Throws `too_early` if that is far off.
-   */
-  async #outlast(time: number): Promise<void> {
-    const aheadMs = time - Date.now()
-    if (aheadMs > this.home.genesis.timing.driftMs)
-      throw new MupibError('too_early', `the auditor has dated its rejection ${isoTime(time)}`, {
-        hint: 'check this clock; mupib user recover frees the tokens after that time',
-      })
-    if (aheadMs > 0) await pause(aheadMs)
-  }
-
-  #eventFor(entry: PaymentEntry, type: 'spend' | 'free'): WalletEvent {
-    const about = { to: entry.digest, tokens: entry.payment.tokens }
-    return type === 'spend' ? { type, ...about } : { type, ...about, as: this.book.surenessOf(entry.time) }
   }
 
   /**
@@ -343,7 +195,7 @@ export class Wallet {
    * receipt.
    */
   async #recoverPayment(entry: PaymentEntry): Promise<Outcome<PaymentEntry>> {
-    const asked = await this.#once(entry, () => this.#askVendor(entry, false))
+    const asked = await this.#once(entry, () => this.#payments.askVendor(entry, false))
     if (asked.entry.state !== 'open') return asked
     if (this.home.members.hasEnded('auditor', entry.payment.auditor))
       return this.#once(asked.entry, async () => {
@@ -351,22 +203,9 @@ export class Wallet {
         await this.#checkStore().catch(() => {})
         return endPayment(this.home, this.#parties, this.book, asked.entry)
       })
-    const ruled = await this.#once(asked.entry, () => this.#inquire(asked.entry))
+    const ruled = await this.#once(asked.entry, () => this.#payments.inquire(asked.entry))
     if (ruled.entry.state !== 'claim' || asked.problem) return ruled
-    return this.#once(ruled.entry, () => this.#askVendor(ruled.entry, false))
-  }
-
-  /**
-   * Asks the auditor about one of the wallet's payments, and waits for a verdict in progress. Throws `too_early`
-   * before the deadline.
-   */
-  async #inquire(entry: PaymentEntry): Promise<PaymentEntry> {
-    const { digest, payment } = entry
-    const { auditor } = payment
-    const inquiry = presentedToJson(payment)
-    const told = await this.#hear(entry, await this.#parties.auditor(auditor, 'POST', '/inquiries', inquiry))
-    if (told.authorization?.statement.answer !== 'pending') return told
-    return this.#hear(told, await this.#parties.auditor(auditor, 'GET', `/payments/${digest}?wait=1`))
+    return this.#once(ruled.entry, () => this.#payments.askVendor(ruled.entry, false))
   }
 
   /**

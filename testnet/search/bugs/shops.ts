@@ -87,7 +87,7 @@ export const shopBugs: readonly PlantedBug[] = [
       "return answer === 'declined' || answer === 'not_queued' || (outcome === 'refused' && BUG) ?",
     ),
     change(
-      'cli/wallet/wallet.ts',
+      'cli/wallet/payments.ts',
       "if (change === 'free') await",
       "if (change === 'free' && (authorization || !BUG)) await",
     ),
