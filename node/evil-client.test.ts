@@ -9,10 +9,10 @@ import { encodeClientFrame } from '../proto/wire/codec.ts'
 import { deadline } from './deadline.ts'
 import { layOutTokens } from './ledger/form.ts'
 import { networkLimits } from './p2p/limits.ts'
-import { keyOf, TestNetwork } from './testing/network.ts'
+import { keyOf, TestNetwork, tokenValue } from './testing/network.ts'
 import { until } from './testing/p2p.ts'
 import { RawClient } from './testing/peers.ts'
-import { alter, Hand } from './testing/records.ts'
+import { alter, Hand, issue } from './testing/records.ts'
 
 const nets: TestNetwork[] = []
 
@@ -237,6 +237,25 @@ describe('records', () => {
     const refusal = { code: 'budget_spent', retryAfterMs: expect.any(Number) }
     expect(client.of('error').find(({ id }) => id === 301)).toMatchObject(refusal)
     expect(validator.status().limitedClients).toEqual([{ client: 'mallory-bank', reason: 'budget_spent', records: 0 }])
+    const height = Number(validator.status().height)
+    for (let turn = 0; turn < 5; turn++) await decide()
+    expect(Number(validator.status().height)).toBe(height + 5)
+  })
+
+  it('that wait behind one that was given up do not keep the ledger deciding empty blocks', async () => {
+    const { net, validator, decide, open } = await setUp({ clientBytesPerDay: 100_000 })
+    const renewed = await issue(net, 'mallory-bank', 'bank')
+    await (await net.client('authority')).submit(new Hand(net, 'authority').membership('admit', renewed, tokenValue))
+    const client = await open('mallory-bank')
+    const [first, second] = [new Hand(net, 'mallory-bank'), new Hand(net, 'mallory-bank', renewed.facts.fingerprint)]
+    // it spends the budget of the first certificate
+    const refused = first.publication(2_000, 'ann', { number: 1, previous: 'ab'.repeat(32) }).signed
+    const givenUp = first.publication(1, 'ann', { number: 10, previous: refused.digest }).signed
+    await client.hand(givenUp)
+    await client.hand(second.publication(1, 'ann', { number: 20, previous: givenUp.digest }).signed)
+    await client.hand(refused)
+    await net.pending(1, [0])
+    await decide()
     const height = Number(validator.status().height)
     for (let turn = 0; turn < 5; turn++) await decide()
     expect(Number(validator.status().height)).toBe(height + 5)

@@ -268,11 +268,14 @@ export class Admission {
    * of the loop, so no block can come to need one meanwhile.
    */
   async forgetLost(): Promise<void> {
-    const { mempool, chain, blocks, forget } = this.#ports
+    const { executor, mempool, chain, blocks, forget, now } = this.#ports
     if (mempool.proposedOnly.size === 0) return
     const named = new Set([...blocks()].flatMap(({ records }) => records))
     const lost = [...mempool.proposedOnly].filter(digest => !named.has(digest) && !chain.isDecided(digest))
-    mempool.remove(lost)
+    const sequences = mempool.remove(lost)
+    // Their successors may be work only because they were to be refused after them, and now no leader can propose them.
+    const isOwed = ({ signed }: Held): boolean => executor.final.isRefused(signed, now())
+    for (const [sequence, sample] of sequences) this.#tellCutOff(sequence, sample, isOwed)
     if (lost.length > 0) await forget(lost.flatMap(forgottenRecordOperations))
   }
 
@@ -317,16 +320,22 @@ export class Admission {
    * the state.
    */
   tellAfterRefusals(sequence: string, sample: SignedRecord, refused: ReadonlySet<Digest>): void {
-    const { executor, mempool } = this.#ports
+    const { mempool } = this.#ports
     const isDead = this.#deathCheck()
     const following = new Set(refused)
     const held = [...mempool.ofSequence(sequence)].sort((a, b) => a.signed.record.number - b.signed.record.number)
     for (const { signed } of held) if (following.has(signed.record.previous)) following.add(signed.digest)
     const isOwed = ({ signed }: Held): boolean => following.has(signed.digest) || isDead(signed)
+    this.#tellCutOff(sequence, sample, isOwed)
+    this.#tellOwed(held.filter(isOwed).map(({ signed }) => signed.digest))
+  }
+
+  /** Tells the core which records beyond a gap are no work any more. Leaders would propose empty blocks without pause for them. */
+  #tellCutOff(sequence: string, sample: SignedRecord, isOwed: (held: Held) => boolean): void {
+    const { executor, mempool, push } = this.#ports
     const head = executor.final.sequenceOf(sample)?.head
     const cut = head ? mempool.noLongerReady(sequence, head, isOwed) : []
-    if (cut.length > 0) this.#ports.push({ type: 'dropped', records: cut })
-    this.#tellOwed(held.filter(isOwed).map(({ signed }) => signed.digest))
+    if (cut.length > 0) push({ type: 'dropped', records: cut })
   }
 
   /** After changes of members, tells the core about waiting records whose certificate has died. */
