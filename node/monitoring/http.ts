@@ -54,6 +54,12 @@ const statusOf = (error: MupibError): number => {
   return error.code === 'bug' || error.code === 'store_corrupt' ? 500 : 400
 }
 
+/** The schema's integers include 1e21 and Infinity. */
+function heightOf(value: number): number {
+  if (!Number.isSafeInteger(value)) throw new MupibError('usage', `${value} is no height`)
+  return value
+}
+
 /** Starts the server. Throws `port_taken` or `permission`. */
 export async function startHttp(
   reader: NodeReader,
@@ -94,12 +100,12 @@ function addPages(server: FastifyInstance, reader: NodeReader): void {
         },
       },
     },
-    request => reader.blocks(request.query.from ?? 0, request.query.limit ?? blocksMost),
+    request => reader.blocks(heightOf(request.query.from ?? 0), request.query.limit ?? blocksMost),
   )
   server.get<{ Params: { height: number } }>(
     '/blocks/:height',
     { schema: { params: { type: 'object', properties: { height: { type: 'integer', minimum: 0 } } } } },
-    request => reader.block(request.params.height),
+    request => reader.block(heightOf(request.params.height)),
   )
   server.get<{ Params: { serial: string } }>('/tokens/:serial', request => reader.token(request.params.serial))
   server.get<{ Params: { digest: string } }>('/records/:digest', request => reader.record(request.params.digest))

@@ -12,6 +12,8 @@ it('a validator without a block has no proof of genesis, and does not take that 
   net = await TestNetwork.create()
   await net.start(0)
   expect((await fetch(`${net.validator(0).http}/blocks/0`)).status).toBe(404)
+  for (const page of ['/blocks/9007199254740992', '/blocks?from=1e21', '/blocks/Infinity'])
+    expect((await fetch(`${net.validator(0).http}${page}`)).status, page).toBe(400)
 })
 
 it("shows a channel's record with its amounts", async () => {
