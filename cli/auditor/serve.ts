@@ -14,15 +14,11 @@ export async function serveAuditor(output: Output, recover: boolean): Promise<vo
 }
 
 async function serve(home: AuditorHome, output: Output, recover: boolean): Promise<void> {
-  const [{ serveParty }, { Auditor }, { createAuditorServer }, { auditorOperations }] = await Promise.all([
-    import('../shared/serve.ts'),
-    import('./auditor.ts'),
-    import('./service.ts'),
-    import('./operations.ts'),
-  ])
+  const [{ askingLedger, serveParty }, { Auditor }, { createAuditorServer }, { auditorOperations }] = await Promise.all(
+    [import('../shared/serve.ts'), import('./auditor.ts'), import('./service.ts'), import('./operations.ts')],
+  )
   await serveParty(home, output, async log => {
-    output.progress('asking the ledger where it stands')
-    const auditor = await Auditor.open({ home, recover, log })
+    const auditor = await askingLedger(output, () => Auditor.open({ home, recover, log }))
     const options = { identity: identityOf(home), checks: auditor.checks }
     return {
       title: 'the auditor',

@@ -14,16 +14,17 @@ export async function serveBank(output: Output, recover: boolean): Promise<void>
 }
 
 async function serve(home: BankHome, output: Output, recover: boolean): Promise<void> {
-  const [{ serveParty }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
+  const [{ askingLedger, serveParty }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
     import('../shared/serve.ts'),
     import('./bank.ts'),
     import('./service.ts'),
     import('./operations.ts'),
   ])
   await serveParty(home, output, async log => {
-    output.progress('asking the ledger where it stands')
     const checks = new CertificateChecks(home.roots, home.members)
-    const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks), recover, log })
+    const bank = await askingLedger(output, () =>
+      Bank.open({ home, policy: issuePolicyOf(home, checks), recover, log }),
+    )
     return {
       title: 'the bank',
       server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),

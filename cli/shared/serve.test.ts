@@ -1,7 +1,7 @@
 import Fastify from 'fastify'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { MupibError } from '../../proto/errors.ts'
-import { logBugs } from './serve.ts'
+import { askingLedger, logBugs } from './serve.ts'
 
 it('logs requests that fail by a bug, and no refusals', async () => {
   const server = Fastify()
@@ -12,4 +12,14 @@ it('logs requests that fail by a bug, and no refusals', async () => {
   logBugs(server, { error })
   for (const url of ['/broken/7', '/refused']) await server.inject(url)
   expect(error.mock.calls).toMatchObject([[{ event: 'bug', route: '/broken/:id' }, expect.any(String)]])
+})
+
+it('says what may hold up a slow start, and nothing after a quick one', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const progress = vi.fn()
+  await askingLedger({ progress }, async () => {})
+  void askingLedger({ progress }, () => new Promise(() => {}))
+  vi.runAllTimers()
+  expect(progress.mock.calls.filter(([text]) => text.includes('revoked'))).toHaveLength(1)
 })

@@ -34,6 +34,18 @@ export async function serveParty(
   })
 }
 
+/** Longer than a start takes in a healthy network, in milliseconds. */
+const slowStartMs = 10_000
+
+/** Runs a start that needs the ledger. Validators hang up on a key without giving a reason, so a slow start lists the usual ones. */
+export async function askingLedger<T>(output: Pick<Output, 'progress'>, start: () => Promise<T>): Promise<T> {
+  output.progress('asking the ledger where it stands')
+  const hint =
+    'still waiting: validators must be running and reachable, and they turn away a key that was revoked or never admitted'
+  const timer = setTimeout(() => output.progress(hint), slowStartMs)
+  return start().finally(() => clearTimeout(timer))
+}
+
 /** Finds a port that is taken before anything is opened. */
 async function checkPort(http: ServiceHome['http']): Promise<void> {
   if (http.port === 0) return
