@@ -56,3 +56,11 @@ test('a load that its users cannot carry is told as unsent, up to its end', asyn
   expect(seen.length).toBeGreaterThanOrEqual(Math.floor(before) + 1)
   expect(seen.length).toBeLessThanOrEqual(Math.floor(after) + 1)
 })
+
+test('a user who joins after the end has no purchase that was due', async () => {
+  const customers = [{ shopper: slowShopper(1), purchases: purchases(1_000, 5) }] as unknown as Customer[]
+  const seen: Outcome[] = []
+  const see = (outcome: Outcome): void => void seen.push(outcome)
+  await shop(customers, { dueAt: ({ time }) => performance.now() + time, atOnce: 1, ending: AbortSignal.abort(), see })
+  expect(seen).toEqual([])
+})
