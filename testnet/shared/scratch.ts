@@ -8,6 +8,12 @@ import { lockFolder, wasLocked } from '../network/folder-lock.ts'
 
 const prefix = 'mupib-'
 
+/**
+ * Marks a folder as made here: its name and its lock do not, because a user's network may have both. The marker names
+ * its folder, so that a copy which somebody keeps under another name is safe.
+ */
+const markerOf = (folder: string): string => path.join(folder, `.scratch-${path.basename(folder)}`)
+
 export interface Scratch {
   readonly folder: string
   /** Removes the folder. Its processes must have ended. */
@@ -18,6 +24,7 @@ export interface Scratch {
 export async function openScratch(purpose: string): Promise<Scratch> {
   await reapAbandoned()
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), `${prefix}${purpose}-`))
+  fs.writeFileSync(markerOf(folder), '')
   const unlock = await lockFolder(folder)
   // somebody who cleans up was faster, and takes the folder for an abandoned one
   if (!unlock) return openScratch(purpose)
@@ -42,7 +49,7 @@ export async function inScratch<T>(purpose: string, work: (folder: string) => Pr
 export async function reapAbandoned(): Promise<void> {
   const folders = fs.readdirSync(os.tmpdir()).filter(name => name.startsWith(prefix))
   for (const folder of folders.map(name => path.join(os.tmpdir(), name))) {
-    const unlock = wasLocked(folder) ? await lockFolder(folder) : undefined
+    const unlock = fs.existsSync(markerOf(folder)) && wasLocked(folder) ? await lockFolder(folder) : undefined
     if (!unlock) continue
     await killUnder(folder)
     unmountUnder(folder)
