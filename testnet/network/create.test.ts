@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { createNetwork, localTiming, validatorNames } from './create.ts'
 import { openNetwork } from './folders.ts'
+import { upNetwork } from './network.ts'
 
 let home: string
 
@@ -48,6 +49,26 @@ describe('createNetwork', () => {
     expect(filesUnder(home)).toEqual(['mine.txt'])
   })
 
+  test('leaves a network alone that has lost its list of processes', async () => {
+    const network = await createNetwork(home, { validators: ['v1'] })
+    fs.mkdirSync(path.join(home, '.runner'))
+    fs.rmSync(network.networkFile)
+    const before = filesUnder(home)
+    await expect(createNetwork(home, { validators: ['v2'] })).rejects.toMatchObject({ code: 'usage' })
+    expect(filesUnder(home)).toEqual(before)
+  })
+
+  test('replaces what a killed making left, but not if somebody has put a file beside it', async () => {
+    for (const left of ['.runner', '.mupib-draft/validators/v9'])
+      fs.mkdirSync(path.join(home, left), { recursive: true })
+    fs.writeFileSync(path.join(home, 'thesis.txt'), 'mine')
+    await expect(createNetwork(home, { validators: ['v1'] })).rejects.toMatchObject({ code: 'usage' })
+    fs.rmSync(path.join(home, 'thesis.txt'))
+    await createNetwork(home, { validators: ['v1'] })
+    expect(fs.readdirSync(path.join(home, 'validators'))).toEqual(['v1'])
+    expect(fs.readdirSync(home)).not.toContain('.mupib-draft')
+  })
+
   test('a taken port is named, and nothing is written', async () => {
     const taken = net.createServer()
     await new Promise<void>(resolve => taken.listen(0, '127.0.0.1', resolve))
@@ -68,5 +89,17 @@ describe('createNetwork', () => {
 
   test.each([0, 1.5, 129])('%d validators are refused', count => {
     expect(() => validatorNames(count)).toThrow(/validators/)
+  })
+})
+
+describe('upNetwork', () => {
+  test('takes away only what it brought if it cannot make the network', async () => {
+    const fail = (dir: string, progress = () => {}) =>
+      expect(upNetwork(dir, { basePort: 65_536 }, progress)).rejects.toMatchObject({ code: 'usage' })
+    await fail(path.join(home, 'new'))
+    await fail(home)
+    expect(fs.readdirSync(home)).toEqual([])
+    await fail(path.join(home, 'new'), () => fs.writeFileSync(path.join(home, 'new', 'thesis.txt'), 'mine'))
+    expect(filesUnder(home)).toEqual([path.join('new', 'thesis.txt')])
   })
 })

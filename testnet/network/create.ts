@@ -3,7 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { keepIssued } from '../../cli/authority/users.ts'
 import { toMupibError } from '../../cli/shared/errors.ts'
-import { writeAtomic, writeKeyFile } from '../../cli/shared/files.ts'
+import { statOf, syncPath, writeAtomic, writeKeyFile } from '../../cli/shared/files.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createGenesis, defaultLimits, type Genesis, type GenesisTiming, genesisToJson } from '../../proto/genesis.ts'
@@ -11,7 +11,7 @@ import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Role, TrustModel } from '../../proto/records.ts'
-import { lockName, wasLocked } from './folder-lock.ts'
+import { lockName } from './folder-lock.ts'
 import {
   type Actor,
   type Byzantine,
@@ -302,35 +302,55 @@ const namesIn = ({ validators, banks, auditors, vendors, relay, byzantine, seed 
   seed: seed ?? 1,
 })
 
-/** Throws `usage` if a new directory would overwrite something. */
-export function checkFree(dir: string): void {
-  const held = fs.existsSync(dir) ? fs.readdirSync(dir) : []
-  if (held.length > 0 && !wasLocked(dir))
-    throw new MupibError('usage', `${dir} holds other files`, { hint: 'name a new or empty directory' })
+/** A network is written into this folder inside its directory first. A making never deletes anything else. */
+const draftName = '.mupib-draft'
+
+/** What a making that was killed leaves in its directory. */
+export const leftByMaking: readonly string[] = [lockName, draftName]
+
+/** Throws `usage` unless a directory is absent, or holds nothing but the tolerated names. */
+export function checkFree(dir: string, tolerated: readonly string[] = []): void {
+  const found = statOf(dir)
+  if (!found) return
+  const hint = 'name a new or empty directory'
+  if (!found.isDirectory()) throw new MupibError('usage', `${dir} is no directory`, { hint })
+  const other = fs.readdirSync(dir).find(name => !tolerated.includes(name))
+  if (other !== undefined) throw new MupibError('usage', `${dir} holds other files, such as ${other}`, { hint })
 }
 
 /**
- * Makes a new network in a directory that is absent, empty, or holds what a killed run left half made. Its list of processes is written last: without
- * one there is no network. Throws `usage`, `port_taken`, `permission`, `disk_full`.
+ * Makes a new network in a directory that is absent, empty, or holds what a killed making left. Throws `usage`,
+ * `port_taken`, `permission`, `disk_full`.
  */
 export async function createNetwork(dir: string, options: NetworkOptions): Promise<NetworkFiles> {
-  const network = networkFiles(dir, namesIn(options))
-  checkFree(network.dir)
+  const names = namesIn(options)
+  const network = networkFiles(dir, names)
   await checkPorts(portsFrom(network, options.basePort))
   const identity = await createIdentity(options)
+  checkFree(network.dir, leftByMaking)
+  const draft = networkFiles(path.join(dir, draftName), names)
+  const removeDraft = (): void => fs.rmSync(draft.dir, { recursive: true, force: true })
   try {
-    emptyFolder(network.dir)
-    writeFolders(network, identity, options)
+    removeDraft()
+    writeFolders(draft, identity, options)
+    moveIntoPlace(draft, network)
   } catch (error) {
-    emptyFolder(network.dir)
     throw toMupibError(error)
+  } finally {
+    removeDraft()
   }
   return network
 }
 
-/** Removes everything from a folder but its lock. */
-function emptyFolder(dir: string): void {
-  if (!fs.existsSync(dir)) return
-  for (const entry of fs.readdirSync(dir))
-    if (entry !== lockName) fs.rmSync(path.join(dir, entry), { recursive: true, force: true })
+/**
+ * Moves a draft entry by entry, because the directory holds the lock and may be where the user's shell is. The list of
+ * processes comes last: without one there is no network.
+ */
+function moveIntoPlace(draft: NetworkFiles, network: NetworkFiles): void {
+  for (const name of fs.readdirSync(draft.dir))
+    if (name !== path.basename(draft.networkFile))
+      fs.renameSync(path.join(draft.dir, name), path.join(network.dir, name))
+  syncPath(network.dir)
+  fs.renameSync(draft.networkFile, network.networkFile)
+  syncPath(network.dir)
 }

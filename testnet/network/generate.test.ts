@@ -69,6 +69,13 @@ describe('generateNetwork', () => {
     expect(() => readMember(files[1]!)).toThrow(expect.objectContaining({ code: 'bad_signature' }))
   })
 
+  test.each(['.runner', 'mine'])('refuses a directory that holds %s, and a file', async held => {
+    fs.writeFileSync(path.join(home, held), '')
+    for (const out of [home, path.join(home, held)])
+      await expect(generateNetwork(foundersOn('a'), out)).rejects.toMatchObject({ code: 'usage' })
+    expect(fs.readdirSync(home)).toEqual([held])
+  })
+
   test.each(['', 'a,,b', 'a,a', 'a_b', 'a:0', 'a:99999', 'x y'])('refuses the hosts %j', async hosts => {
     const making = async () => generateNetwork(foundersOn(hosts), path.join(home, 'net'))
     await expect(making()).rejects.toMatchObject({ code: 'usage' })

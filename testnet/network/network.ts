@@ -7,8 +7,8 @@ import { MupibError } from '../../proto/errors.ts'
 import { reapAbandoned } from '../shared/scratch.ts'
 import { openAccounts } from './accounts.ts'
 import { killUnder, startLimitMs, stopNetwork } from './control.ts'
-import { checkFree, createNetwork, type NetworkOptions, validatorNames } from './create.ts'
-import { lockFolder, type Unlock } from './folder-lock.ts'
+import { checkFree, createNetwork, leftByMaking, type NetworkOptions, validatorNames } from './create.ts'
+import { lockFolder, lockName, type Unlock, wasLocked } from './folder-lock.ts'
 import {
   type Actor,
   defaultVendors,
@@ -98,7 +98,7 @@ const attachedFile = ({ dir }: NetworkFiles): string => path.join(dir, '.attache
 
 /** Takes a network's folder for this process alone. Throws `already_running`, and `usage` if something else is in it. */
 async function takeFolder(dir: string): Promise<Unlock> {
-  if (!networkExists(dir)) checkFree(dir)
+  if (!networkExists(dir)) checkFree(dir, leftByMaking)
   const unlock = await lockFolder(dir)
   if (!unlock)
     throw new MupibError('already_running', `another command runs the network in ${dir}`, {
@@ -274,14 +274,26 @@ export async function upNetwork(
   signal?: AbortSignal,
 ): Promise<RunningNetwork> {
   await reapAbandoned()
+  const [hadFolder, hadLock] = [fs.existsSync(dir), wasLocked(dir)]
   const unlock = await takeFolder(dir)
   try {
     const network = await openOrCreate(dir, options, progress)
     return await startNetwork(network, unlock, options, progress, signal)
   } catch (error) {
-    if (!networkExists(dir)) fs.rmSync(dir, { recursive: true, force: true })
+    if (!networkExists(dir)) {
+      if (!hadLock) fs.rmSync(path.join(dir, lockName), { recursive: true, force: true })
+      if (!hadFolder) removeIfEmpty(dir)
+    }
     await unlock()
     throw error
+  }
+}
+
+function removeIfEmpty(dir: string): void {
+  try {
+    fs.rmdirSync(dir)
+  } catch {
+    // somebody has put something there, and the error to report is why the network could not be made
   }
 }
 

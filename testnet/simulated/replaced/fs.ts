@@ -163,6 +163,12 @@ export function rmSync(given: Place, options: { force?: boolean } = {}): void {
   files.remove(place)
 }
 
+export function rmdirSync(given: Place): void {
+  const { files, place } = own(given)
+  if (files.folder(place, 'rmdir').entries.size > 0) throw systemError('ENOTEMPTY', 'rmdir', place)
+  files.remove(place)
+}
+
 export function mkdirSync(given: Place, options?: { recursive?: boolean; mode?: number }): undefined {
   const { files, place } = own(given)
   if (!options?.recursive && files.find(place)) throw systemError('EEXIST', 'mkdir', place)
