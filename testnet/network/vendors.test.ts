@@ -29,6 +29,14 @@ afterAll(async () => {
   expect(left).toEqual([])
 }, failureLimitMs)
 
+test('a folder that somebody else made among the vendors is left alone', async () => {
+  const key = path.join(network.files.dir, 'vendors', 'mine', 'key.json')
+  fs.mkdirSync(path.dirname(key))
+  fs.writeFileSync(key, 'mine')
+  await expect(addVendors(network.files, ['mine'], [], ignore)).rejects.toMatchObject({ code: 'name_taken' })
+  expect(fs.readFileSync(key, 'utf8')).toBe('mine')
+})
+
 test(
   'one whose start was interrupted before anybody learnt its address is started again',
   async () => {

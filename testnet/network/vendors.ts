@@ -1,8 +1,9 @@
 // Vendors that join a local network after it was made: certified by its authority, with an account, a folder and a process of their own.
-import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { issue } from '../../cli/authority/authority.ts'
-import { readJson } from '../../cli/shared/files.ts'
+import { readJson, statOf } from '../../cli/shared/files.ts'
+import { makeWhole } from '../../cli/shared/own-folders.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { openAccounts } from './accounts.ts'
 import { stopActor } from './control.ts'
 import { actorConfig } from './create.ts'
@@ -45,7 +46,7 @@ export function acceptAuditor({ configFile }: Actor, auditor: string): void {
 
 /**
  * The network with these vendors as well, each running. One that an interrupted run left half made is made anew, one that does not run is started.
- * Throws what making and starting them throws.
+ * Throws `name_taken`, and what making and starting them throws.
  */
 export async function addVendors(
   network: NetworkFiles,
@@ -59,9 +60,13 @@ export async function addVendors(
     grown = withVendor(grown, name)
     const actor = actorNamed(grown, name)
     progress(`making the vendor ${name}`)
-    // the network does not list it yet, so nobody has used it
-    fs.rmSync(actor.folder, { recursive: true, force: true })
-    await makeVendor(grown, actor, trusting)
+    if (statOf(actor.folder))
+      throw new MupibError('name_taken', `${actor.folder} is there already, but the network lists no such vendor`, {
+        hint: 'move that folder away, or give the vendor another name',
+      })
+    await makeWhole(actor.folder, folder =>
+      makeVendor(grown, { ...actor, folder, configFile: path.join(folder, 'config.json') }, trusting),
+    )
     // before it runs, so that it can be found and stopped whatever happens to this process
     writeNetworkFile(grown)
   }
