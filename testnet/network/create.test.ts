@@ -7,7 +7,7 @@ import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { createNetwork, localTiming, validatorNames } from './create.ts'
-import { openNetwork } from './folders.ts'
+import { openNetwork, withVendor } from './folders.ts'
 import { upNetwork } from './network.ts'
 
 let home: string
@@ -67,6 +67,15 @@ describe('createNetwork', () => {
     await createNetwork(home, { validators: ['v1'] })
     expect(fs.readdirSync(path.join(home, 'validators'))).toEqual(['v1'])
     expect(fs.readdirSync(home)).not.toContain('.mupib-draft')
+  })
+
+  test('no vendor gets a name that means something else, at the start or later', async () => {
+    const network = await createNetwork(path.join(home, 'net'), { validators: ['v1'] })
+    for (const name of ['v1', 'bank', 'auditor', 'authority', 'relay', 'leader']) {
+      const making = createNetwork(path.join(home, name), { validators: ['v1'], vendors: [name] })
+      await expect(making).rejects.toMatchObject({ code: 'name_taken' })
+      expect(() => withVendor(network, name)).toThrow(expect.objectContaining({ code: 'name_taken' }))
+    }
   })
 
   test('a taken port is named, and nothing is written', async () => {

@@ -15,6 +15,7 @@ import { lockName } from './folder-lock.ts'
 import {
   type Actor,
   type Byzantine,
+  checkPartyNames,
   defaultBanks,
   type NetworkFiles,
   type NetworkNames,
@@ -320,10 +321,11 @@ export function checkFree(dir: string, tolerated: readonly string[] = []): void 
 
 /**
  * Makes a new network in a directory that is absent, empty, or holds what a killed making left. Throws `usage`,
- * `port_taken`, `permission`, `disk_full`.
+ * `name_taken`, `port_taken`, `permission`, `disk_full`.
  */
 export async function createNetwork(dir: string, options: NetworkOptions): Promise<NetworkFiles> {
   const names = namesIn(options)
+  checkPartyNames(names)
   const network = networkFiles(dir, names)
   await checkPorts(portsFrom(network, options.basePort))
   const identity = await createIdentity(options)

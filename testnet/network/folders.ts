@@ -251,10 +251,29 @@ export function writeNetworkFile(network: NetworkFiles): void {
   writeJson(network.networkFile, content)
 }
 
-/** The network with one more vendor; nothing is written. */
+/** Throws `name_taken` if a name is there twice or is reserved. Names are in lower case, so no file system confuses two. */
+export function checkNames(names: readonly string[], isReserved: (name: string) => boolean): void {
+  for (const [index, name] of names.entries()) {
+    if (isReserved(name))
+      throw new MupibError('name_taken', `the name ${name} is reserved`, { hint: 'choose another name' })
+    if (names.indexOf(name) !== index)
+      throw new MupibError('name_taken', `two parties are called ${name}`, { hint: 'give each a name of its own' })
+  }
+}
+
+/** Throws `name_taken` unless commands can tell all parties of a local network apart by their names. */
+export function checkPartyNames({ validators, banks = defaultBanks, auditors, vendors }: NetworkNames): void {
+  checkNames([...validators, ...banks, ...auditors, ...vendors], name =>
+    ['authority', 'relay', 'leader'].includes(name),
+  )
+}
+
+/** Returns the network with one more vendor; nothing is written. Throws `name_taken`. */
 export function withVendor(network: NetworkFiles, name: string): NetworkFiles {
   const names = namesIn(network)
-  return networkFiles(network.dir, { ...names, vendors: [...names.vendors, name] })
+  const grown = { ...names, vendors: [...names.vendors, name] }
+  checkPartyNames(grown)
+  return networkFiles(network.dir, grown)
 }
 
 /** Writes a JSON file whole or not at all, in a form for people. */

@@ -69,6 +69,12 @@ describe('generateNetwork', () => {
     expect(() => readMember(files[1]!)).toThrow(expect.objectContaining({ code: 'bad_signature' }))
   })
 
+  test.each(['authority', 'network.json', 'v1'])('refuses a member called %s', async name => {
+    const founders = foundersOn('a,b').map(founder => (founder.name === 'v2' ? { ...founder, name } : founder))
+    await expect(generateNetwork(founders, path.join(home, 'net'))).rejects.toMatchObject({ code: 'name_taken' })
+    expect(fs.readdirSync(home)).toEqual([])
+  })
+
   test.each(['.runner', 'mine'])('refuses a directory that holds %s, and a file', async held => {
     fs.writeFileSync(path.join(home, held), '')
     for (const out of [home, path.join(home, held)])

@@ -17,7 +17,7 @@ import {
   validatorNames,
   writeParty,
 } from './create.ts'
-import { writeJson } from './folders.ts'
+import { checkNames, writeJson } from './folders.ts'
 
 /** A member of the new network; without a public key, its key is made here. */
 export type Founder = Omit<Member, 'publicKey'> & { readonly publicKey?: Uint8Array }
@@ -43,11 +43,17 @@ export function foundersOn(hostList: string): Founder[] {
   ]
 }
 
-/** Throws `usage` unless everybody has a name and an address of their own, and every role is there. */
+const authorityFolder = 'authority'
+
+/** A member's folder has its name. It must not be the authority's, nor pass for one of the files that commands look for. */
+const isReserved = (name: string): boolean => name === authorityFolder || name.endsWith('.json')
+
+/** Throws `name_taken` or `usage` unless everybody has a name and an address of their own, and every role is there. */
 function checkFounders(founders: readonly Founder[]): void {
-  const repeated = (texts: readonly string[]): string | undefined =>
-    texts.find((text, index) => texts.indexOf(text) !== index)
-  const twice = repeated(founders.map(({ name }) => name)) ?? repeated(founders.map(({ host }) => hostText(host)))
+  const names = founders.map(({ name }) => name)
+  checkNames(names, isReserved)
+  const addresses = founders.map(({ host }) => hostText(host))
+  const twice = addresses.find((text, index) => addresses.indexOf(text) !== index)
   if (twice !== undefined) throw new MupibError('usage', `${twice} is there twice`)
   for (const role of ['validator', 'bank', 'auditor'] as const)
     if (!founders.some(founder => founder.role === role))
@@ -113,7 +119,7 @@ export interface GeneratedNetwork {
   readonly bytesPerDay: number
 }
 
-/** Writes the folders of a network with these members into a new directory, whole or not at all. Throws `usage`. */
+/** Writes the folders of a network with these members into a new directory, whole or not at all. Throws `usage`, `name_taken`. */
 export async function generateNetwork(
   founders: readonly Founder[],
   out: string,
@@ -131,7 +137,7 @@ export async function generateNetwork(
     return { name, role, host: host.name, folder: path.join(dir, name), key: publicKey === undefined }
   })
   const clients = founders.filter(({ role }) => role !== 'validator').length
-  return { dir, members, authority: path.join(dir, 'authority'), bytesPerDay: clients * clientBytesPerDay }
+  return { dir, members, authority: path.join(dir, authorityFolder), bytesPerDay: clients * clientBytesPerDay }
 }
 
 async function writeFolders(founders: readonly Founder[], dir: string, limits: GenesisLimits): Promise<void> {
@@ -166,6 +172,6 @@ async function writeFolders(founders: readonly Founder[], dir: string, limits: G
     writeShared(folder)
     writeAtomic(path.join(folder, `mupib-${founder.name}.service`), systemdUnit(founder))
   }
-  writeParty(path.join(dir, 'authority'), authority)
-  writeShared(path.join(dir, 'authority'))
+  writeParty(path.join(dir, authorityFolder), authority)
+  writeShared(path.join(dir, authorityFolder))
 }
