@@ -82,11 +82,14 @@ describe('generateNetwork', () => {
     expect(fs.readdirSync(home)).toEqual([held])
   })
 
-  test.each(['', 'a,,b', 'a,a', 'a_b', 'a:0', 'a:99999', 'x y'])('refuses the hosts %j', async hosts => {
-    const making = async () => generateNetwork(foundersOn(hosts), path.join(home, 'net'))
-    await expect(making()).rejects.toMatchObject({ code: 'usage' })
-    expect(fs.readdirSync(home)).toEqual([])
-  })
+  test.each(['', 'a,,b', 'a,a', 'a_b', 'a:0', 'a:99999', 'x y', 'a:65000', 'a,A', 'a,a:5001', 'a:3081'])(
+    'refuses the hosts %j',
+    async hosts => {
+      const making = async () => generateNetwork(foundersOn(hosts), path.join(home, 'net'))
+      await expect(making()).rejects.toMatchObject({ code: 'usage' })
+      expect(fs.readdirSync(home)).toEqual([])
+    },
+  )
 })
 
 const hasNamespaces = process.platform === 'linux' && spawnSync('unshare', ['-n', 'ip', 'link']).status === 0

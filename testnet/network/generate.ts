@@ -52,12 +52,26 @@ const isReserved = (name: string): boolean => name === authorityFolder || name.e
 function checkFounders(founders: readonly Founder[]): void {
   const names = founders.map(({ name }) => name)
   checkNames(names, isReserved)
-  const addresses = founders.map(({ host }) => hostText(host))
-  const twice = addresses.find((text, index) => addresses.indexOf(text) !== index)
-  if (twice !== undefined) throw new MupibError('usage', `${twice} is there twice`)
+  checkAddresses(founders)
   for (const role of ['validator', 'bank', 'auditor'] as const)
     if (!founders.some(founder => founder.role === role))
       throw new MupibError('usage', `a network needs a ${role}`, { hint: `mupib key create NAME --role ${role} …` })
+}
+
+/** Throws `usage` unless every port that a member will listen on exists and is its own on that host. */
+function checkAddresses(founders: readonly Founder[]): void {
+  const hint = `choose another port; a validator also uses the one ${pagesAbove} above its own, for its pages`
+  const owners = new Map<string, string>()
+  for (const founder of founders) {
+    const { name, host } = founder
+    for (const port of new Set([host.port, listeningOf(founder).http.port])) {
+      if (port > 65_535) throw new MupibError('usage', `${name} would get port ${port}`, { hint })
+      const address = hostText({ name: host.name.toLowerCase(), port })
+      const owner = owners.get(address)
+      if (owner) throw new MupibError('usage', `${owner} and ${name} would both listen at ${address}`, { hint })
+      owners.set(address, name)
+    }
+  }
 }
 
 function multiaddrOf({ name, port }: Host): string {
