@@ -1,6 +1,9 @@
 // Logs of several processes as one: in order, and readable for people and for scripts.
+import * as fs from 'node:fs'
 import { expect, test } from 'vitest'
-import { inOrder, logLineJson, logLineText } from './logs.ts'
+import { inScratch } from '../shared/scratch.ts'
+import { clientActor } from './folders.ts'
+import { inOrder, logLineJson, logLineText, readLogs } from './logs.ts'
 
 const at = (process: string, second: number, event: string) => ({
   process,
@@ -18,3 +21,18 @@ test('a line has its time, process, event and details, and is JSON with the name
   expect(JSON.parse(logLineJson(at('v2', 2, 'block')))).toMatchObject({ process: 'v2', event: 'block', height: 7 })
   expect(JSON.parse(logLineJson({ process: 'v2', text: 'no JSON' }))).toEqual({ process: 'v2', text: 'no JSON' })
 })
+
+test.each([
+  [0, ''],
+  [2, 'bc'],
+  [4, 'abc'],
+])('the last %d lines are given', (count, expected) =>
+  inScratch('logs', async dir => {
+    const actor = clientActor({ dir }, 'anna')
+    fs.mkdirSync(actor.folder, { recursive: true })
+    fs.writeFileSync(actor.logFile, 'a\nb\nc\n')
+    const given: string[] = []
+    await readLogs([actor], count, ({ text }) => given.push(text))
+    expect(given.join('')).toBe(expected)
+  }),
+)

@@ -41,6 +41,8 @@ const logTailBytes = 16 * 1024
 
 /** The last lines of a log, oldest first. */
 export function lastLogLines(actor: Actor, count: number, fromByte = 0): string[] {
+  // slice(-0) would keep all lines
+  if (count === 0) return []
   let handle: number
   try {
     handle = fs.openSync(actor.logFile, 'r')
