@@ -92,7 +92,8 @@ function addUpAndDown(testnet: Command): void {
     .option('--detach', 'return when the network is up, and leave it running')
     .addHelpText(
       'after',
-      '\nExamples:\n  mupib testnet up\n  mupib testnet up --validators 7 --detach --dir /tmp/seven\n  mupib testnet up --no-relay',
+      '\nA network that exists keeps what it was made with: options that differ from that are refused.\n' +
+        '\nExamples:\n  mupib testnet up\n  mupib testnet up --validators 7 --detach --dir /tmp/seven\n  mupib testnet up --no-relay',
     )
     .does(async (output, options: UpOptions & { detach?: boolean }) => {
       const { upNetwork } = await import('./network/network.ts')

@@ -102,6 +102,22 @@ describe('createNetwork', () => {
 })
 
 describe('upNetwork', () => {
+  test('refuses options that differ from what the network has', async () => {
+    const { dir } = await createNetwork(home, { validators: ['v1'], vendors: ['kiosk'], blockSize: 7 })
+    const starting = (line: string): never => {
+      throw new Error(line)
+    }
+    const has = { validators: 1, banks: 1, auditors: 1, vendors: 1, blockSize: 7, withholding: 2_000 }
+    const others = [
+      ...Object.entries(has).map(([option, value]) => ({ [option]: value + 1 })),
+      { withholding: 0 },
+      { vendors: ['music'] },
+      { trustModel: 'pessimistic' as const },
+    ]
+    for (const other of others) await expect(upNetwork(dir, other, starting)).rejects.toMatchObject({ code: 'usage' })
+    await expect(upNetwork(dir, { ...has, trustModel: 'neutral' }, starting)).rejects.toThrow(/^starting/)
+  })
+
   test('takes away only what it brought if it cannot make the network', async () => {
     const fail = (dir: string, progress = () => {}) =>
       expect(upNetwork(dir, { basePort: 65_536 }, progress)).rejects.toMatchObject({ code: 'usage' })

@@ -23,7 +23,7 @@ import { checkPorts, type Ports, readLinkPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 
-/** How to bring a network up. One that was made before keeps what it has; other numbers of validators and ports are refused. */
+/** How to bring a network up. One that was made before keeps what it has; other parties, auditors' settings and ports are refused. */
 export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'banks' | 'auditors' | 'vendors'> {
   /** How many validators. */
   readonly validators?: number
@@ -118,21 +118,9 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
     return createNetwork(dir, made)
   }
   const network = openNetwork(dir)
+  checkSameOptions(network, options)
   // its runner was killed: what other commands had started for it is still there
   if (fs.existsSync(attachedFile(network))) await stopNetwork(network)
-  const has = network.validators.length
-  if (options.validators !== undefined && options.validators !== has)
-    throw new MupibError('usage', `the network in ${network.dir} has ${has} validators, not ${options.validators}`, {
-      hint: 'its genesis fixes them; use another --dir for another network',
-    })
-  if (options.relay === false && network.relay)
-    throw new MupibError('usage', `the network in ${network.dir} was made with a relay`, {
-      hint: 'use another --dir for one without',
-    })
-  if (options.basePort !== undefined)
-    throw new MupibError('usage', `the network in ${network.dir} has its ports already`, {
-      hint: 'leave --base-port out, or use another --dir',
-    })
   const processes = listProcesses()
   const running = network.actors.filter(actor => processesOf(actor, processes).length > 0)
   if (running.length > 0)
@@ -140,11 +128,37 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
       hint: `"mupib testnet status --dir ${dir}" shows them, "mupib testnet down --dir ${dir}" stops them`,
     })
   await checkPorts(configuredPorts(network))
-  progress(`starting the network of ${has} validators again that was made in ${network.dir}`)
+  progress(`starting the network of ${network.validators.length} validators again that was made in ${network.dir}`)
   return network
 }
 
+/** Throws `usage` for an option that asks for something else than the network was made with. */
+function checkSameOptions(network: NetworkFiles, options: UpOptions): void {
+  const refuse = (has: string, option: string): never => {
+    throw new MupibError('usage', `the network in ${network.dir} ${has}`, {
+      hint: `leave ${option} out, or use another --dir for another network`,
+    })
+  }
+  const compare = (option: string, asked: unknown, has: unknown): void => {
+    if (asked !== undefined && String(asked) !== String(has))
+      refuse(`has ${option} ${has ?? 'unset'}, not ${asked}`, option)
+  }
+  for (const kind of ['validators', 'banks', 'auditors', 'vendors'] as const) {
+    const names = network[kind].map(({ name }) => name)
+    compare(`--${kind}`, options[kind], typeof options[kind] === 'object' ? names : names.length)
+  }
+  for (const { trust, withholding } of network.auditors.map(readConfigFile)) {
+    compare('--block-size', options.blockSize, trust?.w0)
+    compare('--trust-model', options.trustModel, trust?.model)
+    compare('--withholding', options.withholding, withholding)
+  }
+  if (options.relay === false && network.relay) refuse('was made with a relay', '--no-relay')
+  if (options.basePort !== undefined) refuse('has its ports already', '--base-port')
+}
+
 interface ConfigFile {
+  trust?: { w0?: number; model?: string }
+  withholding?: number
   listen?: string[]
   http: { host: string; port: number }
 }
