@@ -11,7 +11,7 @@ import { addReportCommand } from './experiments/report/commands.ts'
 import { addFaultCommands } from './faults-commands.ts'
 import { addReplayCommands } from './load/replay/commands.ts'
 import { addTraceCommand } from './load/trace/commands.ts'
-import { killActor, killUnder, pauseActor, restartActor, resumeActor, stopNetwork } from './network/control.ts'
+import { killActor, pauseActor, restartActor, resumeActor, stopNetwork } from './network/control.ts'
 import {
   type Actor,
   actorNamed,
@@ -128,10 +128,11 @@ function addUpAndDown(testnet: Command): void {
     .addHelpText('after', '\nExample:\n  mupib testnet down --dir /tmp/seven')
     .does(async output => {
       const { reapAbandoned } = await import('./shared/scratch.ts')
+      const { killStrays } = await import('./network/strays.ts')
       await reapAbandoned()
       const endings: ReadonlyMap<string, string> = networkExists(output.dir)
         ? await stopNetwork(networkOf(output))
-        : new Map((await killUnder(output.dir)).map(pid => [`process ${pid}`, 'killed']))
+        : new Map((await killStrays(output.dir)).map(pid => [`process ${pid}`, 'killed']))
       const named = (ending: string): string[] => [...endings].filter(([, how]) => how === ending).map(([name]) => name)
       const stopped = named('stopped')
       const killed = named('killed')

@@ -10,6 +10,7 @@ import { writeRunFile } from '../../cli/shared/run-file.ts'
 import { killActor, killUnder, pauseActor, stopActor, stopNetwork } from './control.ts'
 import { type Actor, networkFiles } from './folders.ts'
 import { processesOf } from './process-table.ts'
+import { killStrays } from './strays.ts'
 
 let home: string
 let children: ChildProcess[]
@@ -158,4 +159,20 @@ describe.skipIf(process.platform !== 'linux')('a process is found', () => {
     expect(await killUnder(dir)).toEqual([pid])
     expect(await killUnder(dir)).toEqual([])
   })
+})
+
+test.skipIf(process.platform !== 'linux')('strays are only the processes whose network is gone', async () => {
+  const { validators, bank, dir } = network()
+  const actors = [validators[0]!, bank]
+  for (const { configFile } of actors) fs.writeFileSync(configFile, '{}')
+  fs.mkdirSync(path.join(dir, '.runner'))
+  const start = () => Promise.all(actors.map(async ({ command }) => (await bystander(command)).pid))
+  const first = await start()
+  await bystander(['--dir=net', 'bank', 'serve'], idle, home)
+  expect(await killStrays(home)).toEqual([])
+  // its own folder, which has no network.json
+  expect(new Set(await killStrays(dir))).toEqual(new Set(first))
+  await start()
+  fs.rmSync(dir, { recursive: true })
+  expect(await killStrays(home)).toHaveLength(3)
 })

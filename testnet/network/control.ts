@@ -90,11 +90,15 @@ export async function restartActor(actor: Actor, launch?: Launch, signal?: Abort
   return startProcess(actor, startLimitMs(1), signal, launch)
 }
 
-/** Kills every process of networks that are or were in a folder, also if it has been deleted since. Returns their process ids. Throws `timeout`. */
-export async function killUnder(folder: string): Promise<number[]> {
-  const pids = processesUnder(folder).map(({ pid }) => pid)
+/**
+ * Kills the processes of networks that are or were in a folder, also if it has been deleted since: all, or those that
+ * are meant. Returns their process ids. Throws `timeout`.
+ */
+export async function killUnder(folder: string, isMeant = (_: ProcessEntry): boolean => true): Promise<number[]> {
+  const meant = (): ProcessEntry[] => processesUnder(folder).filter(isMeant)
+  const pids = meant().map(({ pid }) => pid)
   for (const pid of pids) signalProcess(pid, 'SIGKILL')
-  if (!(await processesUntil(() => processesUnder(folder).length === 0 && !pids.some(isEnding), signalLimitMs)))
+  if (!(await processesUntil(() => meant().length === 0 && !pids.some(isEnding), signalLimitMs)))
     throw new MupibError('timeout', `processes ${pids.join(', ')} do not go away`)
   return pids
 }

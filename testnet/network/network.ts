@@ -6,7 +6,7 @@ import type { RunInfo } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { reapAbandoned } from '../shared/scratch.ts'
 import { openAccounts } from './accounts.ts'
-import { killUnder, startLimitMs, stopNetwork } from './control.ts'
+import { startLimitMs, stopNetwork } from './control.ts'
 import { checkFree, createNetwork, leftByMaking, type NetworkOptions, validatorNames } from './create.ts'
 import { lockFolder, lockName, type Unlock, wasLocked } from './folder-lock.ts'
 import {
@@ -22,6 +22,7 @@ import {
 import { checkPorts, type Ports, readLinkPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
+import { killStrays } from './strays.ts'
 
 /** How to bring a network up. One that was made before keeps what it has; other parties, auditors' settings and ports are refused. */
 export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'banks' | 'auditors' | 'vendors'> {
@@ -105,7 +106,7 @@ async function takeFolder(dir: string): Promise<Unlock> {
       hint: `end that one, or stop the network with "mupib testnet down --dir ${dir}"`,
     })
   // of a network whose folder was deleted while it ran
-  if (!networkExists(dir)) await killUnder(dir)
+  if (!networkExists(dir)) await killStrays(dir)
   return unlock
 }
 

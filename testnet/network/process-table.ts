@@ -6,7 +6,7 @@ import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defaultDir } from '../../cli/shared/output.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Actor, ActorKind } from './folders.ts'
+import type { Actor } from './folders.ts'
 
 /** The program that every process of a network runs. */
 export const programFile: string = fileURLToPath(new URL('../../cli/mupib.js', import.meta.url))
@@ -92,7 +92,8 @@ const valued = ['--dir', '--config', '--vendor']
 const commandOf = ({ mupib }: ProcessEntry): string[] =>
   mupib.filter((word, at) => !word.startsWith('-') && !valued.includes(mupib[at - 1] ?? '')).slice(0, 2)
 
-const canonical = (file: string): string => {
+/** Resolves symbolic links, if the file exists. */
+export const canonical = (file: string): string => {
   try {
     return fs.realpathSync(file)
   } catch {
@@ -101,11 +102,19 @@ const canonical = (file: string): string => {
 }
 
 /** The folders whose config a process may have been started with, wherever they are by now: a service also takes the network's folder. */
-function foldersOf({ mupib, workingDir = '' }: ProcessEntry, kind: ActorKind): string[] {
+function foldersOf({ mupib, workingDir = '' }: ProcessEntry, kind: string): string[] {
   const config = optionOf(mupib, '--config')
   if (config !== undefined) return [path.resolve(workingDir, path.dirname(config))]
   const dir = path.resolve(workingDir, optionOf(mupib, '--dir') ?? defaultDir)
   return ['', kind, path.join('vendors', optionOf(mupib, '--vendor') ?? '')].map(own => path.join(dir, own))
+}
+
+/** Returns the folder that a process has its config from; undefined if that was deleted. */
+export function homeOf(entry: ProcessEntry): string | undefined {
+  const config = optionOf(entry.mupib, '--config')
+  const files = config === undefined ? ['config.json', 'network.json'] : [path.basename(config)]
+  const folders = foldersOf(entry, commandOf(entry)[0] ?? '')
+  return folders.find(folder => files.some(file => fs.existsSync(path.join(folder, file))))
 }
 
 function isOf(entry: ProcessEntry, actor: Actor): boolean {
