@@ -20,7 +20,7 @@ const listed = (text: string): string[] =>
 
 /** The client takes long to load, and `testnet status` is in the same group. */
 const relayOf = async (network: NetworkFiles): Promise<RelayClient> =>
-  (await import('./network/relay/client.ts')).RelayClient.of(network)
+  (await import('./network/relay/client.ts')).RelayClient.byHand(network)
 
 /** A pair of validators, as `A,B`. */
 function parseLink(text: string): readonly [string, string] {

@@ -83,7 +83,9 @@ const findingsMax = 4_096
 /** Returns what the reachable validators have kept. Throws `unreachable` if there are none. */
 async function keptByValidators(asked: Asked, network: Digest): Promise<object[]> {
   const answers = await Promise.allSettled(
-    addressesOf(asked).map(http => call<KeptByValidator[]>(http, 'GET', '/evidence', undefined, replyBytes.long)),
+    addressesOf(asked).map(http =>
+      call<KeptByValidator[]>(http, 'GET', '/evidence', undefined, { replyBytesMax: replyBytes.long }),
+    ),
   )
   const lists = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
   const failed = answers.find(answer => answer.status === 'rejected')

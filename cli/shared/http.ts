@@ -122,12 +122,10 @@ export function call<T>(
   method: Method,
   path: string,
   body?: unknown,
-  replyBytesMax: number = replyBytes.usual,
+  limits: CallLimits = {},
 ): Promise<T> {
   const url = new URL(path, base)
-  return patiently({ replyBytesMax }, async limits =>
-    readReply(await send(url, method, {}, bodyOf(body), limits), url, limits),
-  )
+  return patiently(limits, async left => readReply(await send(url, method, {}, bodyOf(body), left), url, left))
 }
 
 /**

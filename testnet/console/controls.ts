@@ -65,13 +65,13 @@ export class Controls {
       case 'partition':
         return this.#partition(asked.nodes)
       case 'heal':
-        await RelayClient.of(this.#network).heal()
+        await RelayClient.byHand(this.#network).heal()
         steps.end('partition')
         return steps.end('delay')
       case 'delay': {
         const { nodes: some, ms } = asked
         const all = this.#network.validators.map(({ name }) => name)
-        const relay = RelayClient.of(this.#network)
+        const relay = RelayClient.byHand(this.#network)
         // one delay at a time, as in the steps
         await addDelayTo(relay, directionsOf(all), some.length === 0 ? ms : 0, 0)
         if (some.length > 0) await addDelayTo(relay, directionsBetween(some, all), ms, 0)
@@ -86,7 +86,7 @@ export class Controls {
   async #partition(some: readonly string[]): Promise<void> {
     const all = this.#network.validators.map(({ name }) => name)
     const groups = [some, all.filter(name => !some.includes(name))].filter(group => group.length > 0)
-    await RelayClient.of(this.#network).set(partitionRules(all, groups))
+    await RelayClient.byHand(this.#network).set(partitionRules(all, groups))
     this.#steps.end('delay')
     this.#steps.begin('partition', `${some.join(', ')} cut off`, { partition: { groups } })
   }

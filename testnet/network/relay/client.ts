@@ -1,21 +1,26 @@
 // Speaking to the relay of a network: what holds on its links, and what shall hold.
-import { call } from '../../../cli/shared/http.ts'
+import { type CallLimits, call } from '../../../cli/shared/http.ts'
 import { readRunFile } from '../../../cli/shared/run-file.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { NetworkFiles } from '../folders.ts'
 import type { Direction, LinkRule, LinkState } from './rules.ts'
 
+/** How long a person is kept waiting for the relay, in milliseconds. */
+const byHandLimitMs = 5_000
+
 /** The relay of a running network. Its calls throw `unreachable`, `timeout`, and `usage` for a link that does not exist. */
 export class RelayClient {
   readonly #http: string
+  readonly #limits: CallLimits
 
   /** `http`: if the relay answers, such as http://127.0.0.1:40000. */
-  constructor(http: string) {
+  constructor(http: string, limits: CallLimits = {}) {
     this.#http = http
+    this.#limits = limits
   }
 
   /** The network's relay. Throws `usage` if the network was made without one, `stopped` if it does not run. */
-  static of({ relay, dir }: NetworkFiles): RelayClient {
+  static of({ relay, dir }: NetworkFiles, limits?: CallLimits): RelayClient {
     if (!relay)
       throw new MupibError('usage', `the network in ${dir} has no relay: its validators reach each other directly`, {
         hint: 'networks that "mupib testnet up" makes have one, unless it was told --no-relay: use another --dir for a new one',
@@ -25,27 +30,44 @@ export class RelayClient {
       throw new MupibError('stopped', `the relay of the network in ${dir} is not running`, {
         hint: `start it with "mupib testnet restart relay --dir ${dir}"`,
       })
-    return new RelayClient(run.http)
+    return new RelayClient(run.http, limits)
+  }
+
+  /** Does the same for a person who waits. Experiments wait longer, because they load the machine on purpose. */
+  static byHand(network: NetworkFiles): RelayClient {
+    return RelayClient.of(network, { limitMs: byHandLimitMs })
   }
 
   /** Every direction of every link, with its rules. */
   links(): Promise<LinkState[]> {
-    return call(this.#http, 'GET', '/links')
+    return this.#call('GET', '/links')
   }
 
   /** Puts rules on these directions, at one moment, in place of those that they had; other directions keep theirs. `{}` mends one. */
   async set(rules: readonly LinkRule[]): Promise<void> {
-    await call(this.#http, 'PUT', '/links', rules)
+    await this.#call('PUT', '/links', rules)
   }
 
   /** Takes all rules away; what waited is sent at once. */
   async heal(): Promise<void> {
-    await call(this.#http, 'DELETE', '/links')
+    await this.#call('DELETE', '/links')
   }
 
   /** Resets (RST) all connections between these pairs of validators now, whoever dialled, or all there are. Gives how many there were. */
   async reset(pairs?: readonly Direction[]): Promise<number> {
-    const { connections } = await call<{ connections: number }>(this.#http, 'POST', '/reset', pairs ? { pairs } : {})
+    const { connections } = await this.#call<{ connections: number }>('POST', '/reset', pairs ? { pairs } : {})
     return connections
+  }
+
+  async #call<T>(method: Parameters<typeof call>[1], path: string, body?: unknown): Promise<T> {
+    try {
+      return await call<T>(this.#http, method, path, body, this.#limits)
+    } catch (error) {
+      if (!(error instanceof MupibError) || error.code !== 'timeout') throw error
+      throw new MupibError('timeout', 'the relay does not answer; it may still carry this out later', {
+        hint: 'if it is paused, "mupib testnet resume relay" lets it go on',
+        cause: error,
+      })
+    }
   }
 }
