@@ -69,8 +69,9 @@ it('copies a bank that is busy, and the copy starts as it is', async () => {
   const place = path.join(net.dir, 'elsewhere', 'monday')
   // what a killed backup leaves behind
   const { pid } = spawnSync(process.execPath, ['--version'])
-  const left = [path.join(folder, `store.copy-${pid}`), path.join(net.dir, 'elsewhere', `.mupib-draft-${pid}`)]
-  for (const of of left) fs.mkdirSync(of, { recursive: true })
+  const left = [path.join(folder, `store.mupib-copy-${pid}`), path.join(net.dir, 'elsewhere', `.mupib-draft-${pid}`)]
+  const operators = `store.copy-${pid}`
+  for (const of of [...left, path.join(folder, operators)]) fs.mkdirSync(of, { recursive: true })
   const made = await mupib('backup', place, '--dir', folder).finally(() => {
     isCopied = true
   })
@@ -81,7 +82,7 @@ it('copies a bank that is busy, and the copy starts as it is', async () => {
     folder: path.join(place, 'bank'),
     running: true,
   })
-  expect(fs.readdirSync(folder).filter(name => name.includes('copy'))).toEqual([])
+  expect(fs.readdirSync(folder).filter(name => name.includes('copy'))).toEqual([operators])
   expect(fs.readdirSync(path.dirname(place))).toEqual(['monday'])
   // a request that is repeated on the network finds the copy that is being read
   await bank.call('POST', '/copies', { process: process.pid })

@@ -12,11 +12,15 @@ import { removeAbandoned } from './own-folders.ts'
 
 type Stores = Pick<PartyHome, 'dir' | 'role' | 'store' | 'network'>
 
+/** Abandoned copies are removed by name, so it must be none that an operator gives a copy, such as store.copy-1. */
+const copiesOf = (store: string): string => `${store}.mupib-copy-`
+
 /**
  * Returns where to create the copy for a process: beside the store, because a service may not be able to write
  * elsewhere.
  */
-export const copyFolder = ({ store }: Pick<PartyHome, 'store'>, process: number): string => `${store}.copy-${process}`
+export const copyFolder = ({ store }: Pick<PartyHome, 'store'>, process: number): string =>
+  `${copiesOf(store)}${process}`
 
 /** Copies a party's stores into a folder: `store`, and `channels` if there is one. Throws like `copyStore`. */
 export async function copyStores({ dir, role, store, network }: Stores, to: string): Promise<void> {
@@ -29,7 +33,7 @@ export async function copyStores({ dir, role, store, network }: Stores, to: stri
 
 /** Adds `POST /copies`, with which the operator has the service copy its stores. The caller removes the copy. */
 export function addCopyRoute(server: FastifyInstance, home: ServiceHome): void {
-  const removeLeft = (): void => removeAbandoned(`${home.store}.copy-`)
+  const removeLeft = (): void => removeAbandoned(copiesOf(home.store))
   removeLeft()
   server.post('/copies', async request => {
     const fields = new FieldReader(request.body, 'the copy', 'bad_input')
