@@ -53,7 +53,7 @@ export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?
 }
 
 /** Largest JSON file that is read, such as genesis, config or blocks. */
-export const jsonBytesMax = 16 * 1024 * 1024
+const jsonBytesMax = 16 * 1024 * 1024
 
 /** Reads and parses a JSON file, which may come from anybody. If it is not JSON, throws the given code with the position. */
 export function readJson(file: string, code: ErrorCode, hint?: string): unknown {
