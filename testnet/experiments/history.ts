@@ -313,7 +313,13 @@ export type Seen =
       readonly reputation: number
     }
   /** A fault of the run itself that a checker cannot see from outside (a bug in a process's log, a core that threw). */
-  | { readonly type: 'bug'; readonly node: string; readonly text: string }
+  | {
+      readonly type: 'bug'
+      readonly node: string
+      readonly text: string
+      /** The process only noticed that this rule is broken, which some experiments expect. */
+      readonly shows?: InvariantId
+    }
 
 /** What was seen, and when: milliseconds since the run began (virtual ones in a simulation). */
 export type HistoryEvent = { readonly at: number } & Seen

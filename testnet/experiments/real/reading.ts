@@ -287,8 +287,9 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
         neverBetweenHonest.has(event) ||
         error?.code === 'bug' ||
         (level === fatal && (event === 'outcome_differs' || event === 'split'))
-      if (isBug)
-        recorder.see({ type: 'bug', node: name, text: `${msg ?? ''} ${(error ?? err)?.message ?? event ?? ''}`.trim() })
+      if (!isBug) continue
+      const text = `${msg ?? ''} ${(error ?? err)?.message ?? event ?? ''}`.trim()
+      recorder.see({ type: 'bug', node: name, text, ...(event === 'split' && { shows: 'I1' }) })
     }
   }
 }

@@ -134,6 +134,15 @@ describe('a report', () => {
     expect(buildReport(plausibleManifest, { ...run, repeatedTraceHash: run.traceHash }, command).outcome).toBe('pass')
   })
 
+  test('allows a validator to report a split chain only if the file expects I1 to be broken', () => {
+    const bug: HistoryEvent = { at: 1, type: 'bug', node: 'v2', text: 'it stops' }
+    const reasonsOf = (expected: Partial<Manifest['expect']>, event: HistoryEvent) =>
+      buildReport(expecting(expected), having([event, ...split.history]), command).reasons
+    expect(reasonsOf({ broken: ['I1'] }, { ...bug, shows: 'I1' })).toEqual([])
+    expect(reasonsOf({ broken: ['I1'] }, bug)).toEqual(['v2 had a bug: it stops'])
+    expect(reasonsOf({}, { ...bug, shows: 'I1' })).toContain('v2 had a bug: it stops')
+  })
+
   test('is unknown if the run shows nothing', () => {
     const plain: Manifest = expecting({ verdicts: {}, delivered: undefined, recoversIn: undefined, stalls: undefined })
     const outcomeOf = (changed: EngineRun) => buildReport(plain, changed, command)

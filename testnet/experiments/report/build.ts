@@ -55,7 +55,8 @@ function failures(
   }
   if (leftOutBy(run.engine, manifest).length === 0) reasons.push(...unbroken(manifest, findings))
   for (const { text, holds } of expectations) if (!holds) reasons.push(`expected: ${text}`)
-  for (const { node, text } of eventsOf(run, 'bug')) reasons.push(`${node} had a bug: ${text}`)
+  for (const { node, text, shows } of eventsOf(run, 'bug'))
+    if (shows === undefined || !manifest.expect.broken.includes(shows)) reasons.push(`${node} had a bug: ${text}`)
   return reasons
 }
 
