@@ -127,6 +127,14 @@ describe('a report', () => {
     expect(reasons).toHaveLength(1)
   })
 
+  test('says so if there is no rate before the faults to compare with', () => {
+    const late = having(run.history.filter(event => event.type !== 'final' || event.at > 4_000))
+    expect(buildReport(expecting({ rateKept: 0.3 }), late, command).expectations.at(-1)).toEqual({
+      text: expect.stringContaining('no token of a purchase was decided in the warm-up'),
+      holds: false,
+    })
+  })
+
   test('fails for a bug that a process tells of, and for a trace that is not the same again', () => {
     const bug: HistoryEvent = { at: 1, type: 'bug', node: 'v1', text: 'it threw' }
     expect(buildReport(plausibleManifest, having([bug, ...run.history]), command).outcome).toBe('fail')

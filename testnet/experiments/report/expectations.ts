@@ -104,8 +104,10 @@ export function expectationsOf(
     const [from, to] = faultPhase(run)
     const before = tokenRate(run, phaseAt(run, 'warmUp') ?? 0, from)
     const kept = before === 0 ? 0 : tokenRate(run, from, to) / before
+    const seen =
+      before === 0 ? 'no token of a purchase was decided in the warm-up (lengthen phases.warmUp)' : percent(kept)
     found.push({
-      text: `at least ${percent(expect.rateKept)} of the rate before the faults: ${percent(kept)}`,
+      text: `at least ${percent(expect.rateKept)} of the rate before the faults: ${seen}`,
       holds: kept >= expect.rateKept,
     })
   }
