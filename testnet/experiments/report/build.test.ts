@@ -159,5 +159,9 @@ describe('a report', () => {
     expect(outcomeOf({ ...having(skipped), adversaries: [], lost: ['v7'] })).toMatchObject({ outcome: 'unknown' })
     const idle = run.history.filter(event => event.type !== 'final' || event.at < 2_500 || event.at > 15_000)
     expect(outcomeOf(having(idle)).outcome).toBe('unknown')
+    const unsent = run.history.map(event =>
+      event.type === 'payment' ? { ...event, outcome: 'unsent' as const, payment: undefined } : event,
+    )
+    expect(outcomeOf(having(unsent))).toMatchObject({ outcome: 'unknown', reasons: ['no purchase was sent'] })
   })
 })

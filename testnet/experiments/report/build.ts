@@ -76,6 +76,8 @@ function doubts(
   const isIdle = !decisionTimes(run).some(at => at >= from && at <= to)
   if (isIdle && manifest.expect.stalls !== true)
     reasons.push(`nothing was decided${phaseAt(run, 'faults') === undefined ? '' : ' in the fault phase'}`)
+  // probes keep the ledger busy even if no user can pay
+  if (loadOf(run)?.sent === 0) reasons.push('no purchase was sent')
   if (findings.every(({ verdict }) => verdict === 'idle')) reasons.push('no rule was put to the test')
   const skipped = new Set(faults.filter(fault => fault.skipped !== undefined).map(({ fault }) => fault))
   const given = new Set(faults.filter(fault => fault.skipped === undefined).map(({ fault }) => fault))
