@@ -57,6 +57,11 @@ describe('a sweep', () => {
     )
   })
 
+  it('is unknown if one run shows nothing', () => {
+    expect(swept('validators=4,7', value => (value === '7' ? { outcome: 'unknown' } : {})).outcome).toBe('unknown')
+    expect(swept('validators=4,7', () => ({})).outcome).toBe('pass')
+  })
+
   it('is a table for others to read', () => {
     const lines = runsCsv(report).trimEnd().split('\n')
     expect(lines[0]).toBe(

@@ -70,6 +70,7 @@ export function sweepReport(
   return {
     format: 'mupib-sweep/1',
     ...report,
+    outcome: worstOf(report.runs),
     parameter,
     values,
     seeds,
@@ -77,6 +78,10 @@ export function sweepReport(
     medians: mediansOf(values, report.runs),
   }
 }
+
+/** Values are there to be compared, so a pass of one does not make up for another that showed nothing. */
+const worstOf = (runs: RunsReport['runs']): RunsReport['outcome'] =>
+  (['fail', 'unknown'] as const).find(bad => runs.some(({ outcome }) => outcome === bad)) ?? 'pass'
 
 /** Medians of the runs, value by value. */
 const mediansOf = (values: readonly string[], runs: RunsReport['runs']): SweepReport['medians'] =>
