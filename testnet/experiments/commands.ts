@@ -11,13 +11,13 @@ import { allReport } from './all.ts'
 import { inFolder } from './folder.ts'
 import { type Experiment, findExperiment, shippedExperiments } from './library.ts'
 import type { Measures, RunResult } from './measures.ts'
-import { type Problem, problemText } from './parse.ts'
+import { type Problem, parseManifest, problemText } from './parse.ts'
 import type { PartResult, Wanted } from './real/endurance.ts'
 import { compared, readRecorded } from './replay.ts'
 import type { ExperimentReport } from './report.ts'
 import { pathText } from './schema.ts'
 import { seedsReport } from './seeds.ts'
-import { readSetting, type Setting, withSettings } from './settings.ts'
+import { readSetting, type Setting } from './settings.ts'
 import { allText, listed, listText, replayText, reportText, seedsText, sweepText } from './summary.ts'
 import type { EngineName } from './support.ts'
 import { readSweep, type Sweep, sweepReport, sweepTrials } from './sweep.ts'
@@ -89,7 +89,8 @@ async function runSeries(experiment: Experiment, options: RunOptions, output: Ou
       const failed = 'firstFailure' in report && trials.find(trial => trial.seed === report.firstFailure?.seed)
       if (failed && engine === 'simulated') await runAlone(failed, folder, output, signal)
       const { writeRuns } = await import('./runs-folder.ts')
-      writeRuns(folder, withSettings(experiment, set).manifest, report, results)
+      const manifests = trials.filter(trial => trial.seed === seed).map(({ text, file }) => parseManifest(text, file))
+      writeRuns(folder, manifests, report, results)
       return { report, folder }
     },
   )

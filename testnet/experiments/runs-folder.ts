@@ -12,15 +12,15 @@ import { sweepCharts } from './sweep-picture.ts'
 import { runsCsv, seriesCsv } from './tables.ts'
 import { timeCharts } from './time-charts.ts'
 
-/** `results` are those of the report's runs, in their order. */
+/** `manifests` has one for each value of a sweep, else one. `results` are those of the report's runs, in their order. */
 export function writeRuns(
   folder: string,
-  manifest: Manifest,
+  manifests: readonly Manifest[],
   report: SeedsReport | SweepReport,
   results: readonly RunResult[],
 ): void {
   const isSweep = 'medians' in report
-  const charts = new Map([...(isSweep ? sweepCharts(report) : []), ...timeCharts(manifest, report, results)])
+  const charts = new Map([...(isSweep ? sweepCharts(report) : []), ...timeCharts(manifests, report, results)])
   mkdirSync(path.join(folder, 'charts'))
   for (const [chart, svg] of charts) writeAtomic(path.join(folder, 'charts', `${chart}.svg`), svg)
   writeAtomic(path.join(folder, 'runs.csv'), runsCsv(report))

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { plausibleManifest, plausibleRun } from '../testing/experiments.ts'
 import { findExperiment } from './library.ts'
+import type { Manifest } from './manifest.ts'
 import { type Measures, type RunResult, resultOf } from './measures.ts'
 import { buildReport } from './report/build.ts'
 import { runsPage } from './runs-page.ts'
@@ -85,6 +86,22 @@ describe('a sweep', () => {
     expect(page).not.toMatch(/<script|https?:\/\/(?!www\.w3\.org)|\ssrc=|url\(/)
   })
 
+  it('draws each value for as long as it ran, and marks only what all values share', () => {
+    const sweep = readSweep('phases.warmUp=1s,10s')
+    const chartOf = (...changes: Partial<Manifest>[]): string => {
+      const trials = sweepTrials(experiment, [], sweep, 'simulated', [1])
+      const results = trials.map(() => measured({}))
+      const manifests = changes.map(change => ({ ...plausibleManifest, ...change }))
+      return timeCharts(manifests, sweepReport(experiment, sweep, trials, results, ''), results).get('tokens')!
+    }
+    const short = { phases: { warmUp: 1_000, faults: 2_000, settle: 1_000 }, faults: [] }
+    expect(chartOf(short, short)).not.toContain('>18</text>')
+    expect(chartOf(short, {})).toContain('>18</text>')
+    expect(chartOf({}, {})).toContain('kill v2')
+    expect(chartOf({}, short)).not.toContain('kill v2')
+    expect(chartOf({}, short)).toContain('v7: equivocating-voter')
+  })
+
   it('has axes for times and for words', () => {
     const chartsOf = (...of: Parameters<typeof swept>) => sweepCharts(swept(...of))
     expect(chartsOf('delay=0ms,10ms,0.1s', () => ({})).get('sweep-throughput')).toContain('network.delay (ms)')
@@ -125,7 +142,7 @@ describe('seeds', () => {
     const delivered = plausibleRun().history.filter(event => event.type === 'payment' && event.outcome === 'delivered')
     const counted = lines.reduce((sum, line) => sum + Number(line.split(',')[column]), 0)
     expect(counted).toBe(results.length * delivered.length)
-    const charts = timeCharts(plausibleManifest, report, results)
+    const charts = timeCharts([plausibleManifest], report, results)
     expect([...charts.keys()]).toEqual(['purchases', 'latency', 'tokens', 'verdicts', 'views'])
     for (const chart of charts.values())
       expect(['kill v2', 'v7: equivocating-voter', '>median<'].filter(text => !chart.includes(text))).toEqual([])

@@ -1,6 +1,7 @@
 // Charts of many runs over time: for each moment the median of the runs, a band in which most of them are, and what was broken.
+import { isDeepStrictEqual } from 'node:util'
 import { percentile } from '../../cli/shared/statistics.ts'
-import { type ChartPoint, drawChart } from '../shared/chart.ts'
+import { type ChartMark, type ChartPoint, drawChart } from '../shared/chart.ts'
 import type { Manifest } from './manifest.ts'
 import type { RunResult, RunsReport } from './measures.ts'
 import { marksOf, plannedMs } from './timeline.ts'
@@ -77,9 +78,19 @@ function pointsOf(all: readonly Values[], everyMs: number, endMs: number): Chart
   })
 }
 
-/** An SVG for each quantity, by name; a line for each value of a sweep. `results` are those of the report's runs, in their order. */
+/** Returns the marks that are true of every line, and whether others are left out. */
+function sharedMarks(manifests: readonly Manifest[]): { marks: ChartMark[]; isPartial: boolean } {
+  const all = manifests.map(marksOf)
+  const marks = all[0]!.filter(mark => all.every(own => own.some(other => isDeepStrictEqual(mark, other))))
+  return { marks, isPartial: all.some(own => own.length > marks.length) }
+}
+
+/**
+ * An SVG for each quantity, by name; a line for each value of a sweep. `manifests` has one for each line, and `results` are those of the
+ * report's runs, in their order.
+ */
 export function timeCharts(
-  manifest: Manifest,
+  manifests: readonly Manifest[],
   report: RunsReport,
   results: readonly RunResult[],
 ): ReadonlyMap<string, string> {
@@ -88,17 +99,18 @@ export function timeCharts(
   const labels = [...new Set(runs.map(({ value }) => (parameter === undefined ? 'median' : `${parameter}=${value}`)))]
   const resultsOf = (label: string): RunResult[] =>
     results.filter((_, at) => parameter === undefined || `${parameter}=${runs[at]!.value}` === label)
+  const { marks, isPartial } = sharedMarks(manifests)
   const drawn = quantities.map(({ name, title: what, yLabel, isLogarithmic = false, of }) => {
-    const series = labels.map(label => {
+    const series = labels.map((label, at) => {
       const own = resultsOf(label).map(result => result.series)
-      return { label, points: pointsOf(own.map(of), own[0]!.everyMs, plannedMs(manifest)) }
+      return { label, points: pointsOf(own.map(of), own[0]!.everyMs, plannedMs(manifests[at]!)) }
     })
     const subtitle = `${engine}, ${seeds} seeds; lines: medians of the runs, bands: from the 10th to the 90th percentile`
     const chart = drawChart({
       title: `${experiment}: ${title}`,
       subtitle,
-      xLabel: 'seconds since the first payment',
-      marks: marksOf(manifest),
+      xLabel: `seconds since the first payment${isPartial ? ' (faults that differ between the lines are not marked)' : ''}`,
+      marks,
       panels: [{ title: what, yLabel, isLogarithmic, series }],
     })
     return [name, chart] as const
