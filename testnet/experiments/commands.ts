@@ -20,7 +20,7 @@ import { seedsReport } from './seeds.ts'
 import { readSetting, type Setting } from './settings.ts'
 import { allText, listed, listText, replayText, reportText, seedsText, sweepText } from './summary.ts'
 import type { EngineName } from './support.ts'
-import { readSweep, type Sweep, sweepReport, sweepTrials } from './sweep.ts'
+import { readSweep, type Sweep, sweepReport, sweepTrials, valueFolder } from './sweep.ts'
 import { seedMax, seedsFrom, type Trial, trialOf } from './trial.ts'
 import type { TrialsOptions } from './trials.ts'
 
@@ -36,7 +36,7 @@ interface RunOptions {
   readonly out?: string
 }
 
-/** A value of the command line as part of a file's name. */
+/** A path in an experiment as part of a file's name. */
 const fileNameOf = (text: string): string => text.replaceAll(/[^\w.]+/g, '-')
 
 const outcomeCodes = { pass: exitCodes.done, fail: exitCodes.refused, unknown: exitCodes.unknown } as const
@@ -79,7 +79,7 @@ async function runSeries(experiment: Experiment, options: RunOptions, output: Ou
     `${experiment.manifest.name}-${engine}-${what}`,
     async folder => {
       const folderOf = (trial: Trial): string =>
-        path.join(folder, 'runs', fileNameOf(trial.value ?? ''), String(trial.seed))
+        path.join(folder, 'runs', valueFolder(trial.value ?? ''), String(trial.seed))
       const keepIn = options.keep && trials.map(folderOf)
       const results = await runMany(trials, { folder, endsAtFailure: !sweep, keepIn }, output, signal)
       const report = sweep

@@ -8,7 +8,7 @@ import { buildReport } from './report/build.ts'
 import { runsPage } from './runs-page.ts'
 import { seedsReport } from './seeds.ts'
 import { seedsText, sweepText } from './summary.ts'
-import { readSweep, sweepReport, sweepTrials } from './sweep.ts'
+import { readSweep, sweepReport, sweepTrials, valueFolder } from './sweep.ts'
 import { sweepCharts } from './sweep-picture.ts'
 import { runsCsv, seriesCsv } from './tables.ts'
 import { timeCharts } from './time-charts.ts'
@@ -100,6 +100,11 @@ describe('a sweep', () => {
     expect(chartOf({}, {})).toContain('kill v2')
     expect(chartOf({}, short)).not.toContain('kill v2')
     expect(chartOf({}, short)).toContain('v7: equivocating-voter')
+  })
+
+  it('keeps the runs of each value in a folder of their own', () => {
+    const values = ['-2s', '+2s', '0.5', 'a/b', 'a b', 'a%2Fb', '..']
+    expect(values.map(valueFolder)).toEqual(['-2s', '+2s', '0.5', 'a%2Fb', 'a%20b', 'a%252Fb', '%2E.'])
   })
 
   it('has axes for times and for words', () => {

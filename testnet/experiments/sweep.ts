@@ -41,6 +41,10 @@ export function readSweep(text: string): Sweep {
   return { path, values }
 }
 
+/** Returns the name of a value's folder. Different values get different names, and none leads out of its parent. */
+export const valueFolder = (value: string): string =>
+  encodeURIComponent(value).replaceAll('%2B', '+').replace(/^\./, '%2E')
+
 const present = (values: readonly (number | null)[]): number[] => values.filter(value => value !== null)
 
 /** All runs of a sweep, value by value. Throws as withSettings does. */
