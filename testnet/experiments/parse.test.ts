@@ -233,6 +233,20 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
+      'times that no genesis may have',
+      'network: {timeout: 0s, tokenLife: 0s, paymentTime: 2h}',
+      [
+        '1:20 network.timeout: is out of range (from 1ms to 60m)',
+        '1:35 network.tokenLife: is out of range (from 1ms to 525600m)',
+        '1:52 network.paymentTime: is out of range (from 1ms to 60m)',
+      ],
+    ],
+    [
+      'a deadline that no payment can meet',
+      'load: {deadline: 0s}',
+      ['1:18 load.deadline: is no time at all (write a time, such as 20s)'],
+    ],
+    [
       'a change of bank where there is one, and a deadline that no wallet would set',
       'network: {paymentTime: 5s}\nload: {deadline: 6s}\nfaults:\n  - changeBank: {party: users}',
       [

@@ -192,10 +192,27 @@ function cheatsOf({ network, load }: Manifest): Flaw[] {
   return flaws
 }
 
+/** Genesis refuses these times too, but under its own names and without a line. */
+function timingOf({ network }: Manifest): Flaw[] {
+  const { timingMs, settlementMs } = limits
+  const ranges = [
+    ['timeout', timingMs],
+    ['tokenLife', settlementMs],
+    ['paymentTime', timingMs],
+  ] as const
+  return ranges.flatMap(([key, most]) => {
+    const ms = network[key]
+    if (ms === undefined || (ms >= 1 && ms <= most)) return []
+    return [{ path: ['network', key], message: 'is out of range', hint: `from 1ms to ${timeText(most)}` }]
+  })
+}
+
 function deadlineOf({ network, load }: Manifest): Flaw[] {
+  const path = ['load', 'deadline']
+  if (load.deadline === 0) return [{ path, message: 'is no time at all', hint: 'write a time, such as 20s' }]
   if (load.deadline <= network.paymentTime) return []
   const hint = `write ${timeText(network.paymentTime)} or less, or lengthen network.paymentTime`
-  return [{ path: ['load', 'deadline'], message: 'is longer than a payment may run', hint }]
+  return [{ path, message: 'is longer than a payment may run', hint }]
 }
 
 function channelsOf({ load: { channels }, expect }: Manifest): Flaw[] {
@@ -244,6 +261,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
     ]
   })
   return [
+    ...timingOf(manifest),
     ...adversariesOf(manifest),
     ...misbehavioursOf(manifest),
     ...cheatsOf(manifest),
