@@ -15,7 +15,11 @@ export type AdversaryCode = Readonly<Record<string, string>>
 
 const builtBy = '// An adversary, built by mupib experiment'
 
-/** Builds an adversary with what it imports; `mupib/…` is this project. Throws `bad_input`. */
+/** Returns where a file is; `mupib/…` is this project. */
+const placeOf = (name: string, folder: string): string =>
+  name.startsWith('mupib/') ? path.join(root, name.slice('mupib/'.length)) : path.resolve(folder, name)
+
+/** Builds an adversary with what it imports. Throws `bad_input`. */
 async function codeOf(file: string): Promise<string> {
   try {
     const source = readFileSync(file, 'utf8')
@@ -36,9 +40,7 @@ async function codeOf(file: string): Promise<string> {
         {
           name: 'own-sources',
           setup: ({ onResolve }) =>
-            onResolve({ filter: /^mupib\// }, ({ path: name }) => ({
-              path: path.join(root, name.slice('mupib/'.length)),
-            })),
+            onResolve({ filter: /^mupib\// }, ({ path: name }) => ({ path: placeOf(name, root) })),
         },
       ],
     })
@@ -63,7 +65,7 @@ export async function withAdversaries(
   for (const [node, entry] of Object.entries(byzantine)) {
     const { file } = misbehaviourOf(entry)
     if (file === undefined || typeof entry === 'string') continue
-    const built = await codeOf(path.resolve(folder, file))
+    const built = await codeOf(placeOf(file, folder))
     const plain = `${path.parse(file).name}.js`
     const name = (code[plain] ?? built) === built ? plain : `${node}-${plain}`
     code[name] = built

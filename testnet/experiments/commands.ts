@@ -9,7 +9,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { allReport } from './all.ts'
 import { inFolder } from './folder.ts'
-import { type Experiment, findExperiment, shippedExperiments } from './library.ts'
+import { type Experiment, findExperiment, portableText, shippedExperiments } from './library.ts'
 import type { Measures, RunResult } from './measures.ts'
 import { type Problem, parseManifest, problemText } from './parse.ts'
 import type { PartResult, Wanted } from './real/endurance.ts'
@@ -263,7 +263,7 @@ export function addExperimentCommands(program: Command): void {
     .description('print the file of an experiment, to begin one of your own with')
     .examples('mupib experiment show leader-crash > my.yaml')
     .does(async (output, name: string) => {
-      await tellingAll(output, async () => process.stdout.write(findExperiment(name).text))
+      await tellingAll(output, async () => process.stdout.write(portableText(findExperiment(name))))
     })
   addRun(group)
   addReplay(group)

@@ -1,8 +1,10 @@
 // The experiments that ship: each can be read, says what it is about, fits both engines' time, and together they try every fault.
+import * as path from 'node:path'
 import { describe, expect, it, test } from 'vitest'
 import { dishonestClients, dishonestVendors } from '../load/dishonest/index.ts'
+import { withAdversaries } from './adversaries.ts'
 import { formatManifest } from './format.ts'
-import { findExperiment, shippedExperiments, shippedNames } from './library.ts'
+import { findExperiment, portableText, shippedExperiments, shippedNames } from './library.ts'
 import { actionNames } from './manifest.ts'
 import { parseManifest } from './parse.ts'
 import { enginesFor } from './support.ts'
@@ -62,6 +64,14 @@ test('every dishonest client and vendor of channels is tried', () => {
 test('most experiments run as they are on both engines', () => {
   const partly = shipped.filter(({ manifest }) => enginesFor(manifest).length < 2).map(({ reference }) => reference)
   expect(partly).toEqual(['bad-calls', 'kill-at-boundary', 'scarce-machine'])
+})
+
+test.for(['attack-51', 'late-voter'])('%s has the same adversaries in a copy in another folder', async name => {
+  const experiment = findExperiment(name)
+  const copy = parseManifest(portableText(experiment), 'my.yaml')
+  expect(await withAdversaries(copy, '/nowhere')).toEqual(
+    await withAdversaries(experiment.manifest, path.dirname(experiment.file)),
+  )
 })
 
 test('an experiment is found by name or path, and a mistyped one gets a hint', () => {

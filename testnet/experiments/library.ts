@@ -49,3 +49,7 @@ export function findExperiment(reference: string): Experiment {
   const hint = close === undefined ? 'mupib experiment list shows what there is' : `did you mean ${close}?`
   throw new MupibError('bad_input', `no experiment "${reference}" ships with mupib`, { hint })
 }
+
+/** Returns an experiment's text for a copy in any folder: the adversaries of one that ships are named by their place in this project. */
+export const portableText = ({ text, file, reference }: Experiment): string =>
+  file === reference ? text : text.replaceAll('file: ./', 'file: mupib/testnet/experiments/library/')
