@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os'
 import { InvalidArgumentError, Option } from 'commander'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
+import { checkOptions } from './options.ts'
 import type { SearchOptions } from './run.ts'
 import type { Search } from './seeds.ts'
 
@@ -26,7 +27,7 @@ export function addSearchCommands(program: Command): void {
     .option('--byzantine <n>', 'how many are adversaries, also more than are tolerated', wholeNumber(0, 31))
     .option('--twins [n]', 'some validators run twice; with a number, so many of four', wholeNumber(1, 4))
     .option('--shrink', 'make the first failing schedule smaller, and store it')
-    .option('--out <file>', 'where to store it', 'search-failure.json')
+    .option('--out <file>', 'with --shrink: where to store it', 'search-failure.json')
     .option('--scenario <file>', 'run a stored schedule again')
     .examples(
       'mupib search consensus --seeds 17 --trace',
@@ -60,6 +61,7 @@ function addSearch(search: Command, of: Search['of'], description: string): Comm
     .option('--bug <name>', 'plant a bug; the search succeeds if it is found')
     .option('--bugs [names...]', 'plant each known bug, or those named, and say which seed finds it')
     .option('--jobs <n>', 'processes', wholeNumber(1, 256), availableParallelism())
+    .hook('preAction', command => checkOptions(command.opts(), name => command.getOptionValueSource(name) === 'cli'))
     .does(async (output, options: SearchOptions) => {
       const { runSearch } = await import('./run.ts')
       process.exitCode = await runSearch(of, options, output)

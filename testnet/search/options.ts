@@ -1,0 +1,53 @@
+// Which options of a search go together. One that is silently ignored makes a pass claim more than was tried.
+import { faultsTolerated } from '../../proto/chain.ts'
+import { MupibError } from '../../proto/errors.ts'
+import type { SearchOptions } from './run.ts'
+
+type Name = keyof SearchOptions
+
+/** What shapes the schedule that a seed draws. */
+const wishes: readonly Name[] = ['validators', 'adversary', 'byzantine']
+
+/** Modes of a search, each with the options that it has no use for. */
+const modes: readonly (readonly [Name, readonly Name[]])[] = [
+  ['scenario', [...wishes, 'twins', 'seeds', 'minutes', 'keepGoing', 'bug', 'bugs', 'shrink']],
+  ['bugs', ['bug', 'keepGoing', 'shrink', 'trace']],
+  ['twins', wishes],
+  ['shrink', ['trace']],
+]
+
+/** Options that have a use in one mode only. */
+const needs: readonly (readonly [Name, Name])[] = [
+  ['out', 'shrink'],
+  ['tries', 'bugs'],
+]
+
+/** The smallest network that a seed draws. */
+const validatorsDrawnMin = 4
+
+const flagOf = (name: Name): string => `--${name.replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`
+
+function refuse(message: string, hint: string): never {
+  throw new MupibError('usage', message, { hint })
+}
+
+/** Throws `usage` unless the options go together. `isGiven` tells an option of the command line from a default. */
+export function checkOptions(options: SearchOptions, isGiven: (name: Name) => boolean): void {
+  for (const [mode, useless] of modes) {
+    const name = isGiven(mode) && useless.find(isGiven)
+    if (name) refuse(`${flagOf(name)} does not apply with ${flagOf(mode)}`, 'leave one of them out')
+  }
+  for (const [name, mode] of needs)
+    if (isGiven(name) && !isGiven(mode))
+      refuse(`${flagOf(name)} applies only with ${flagOf(mode)}`, `add ${flagOf(mode)}, or leave it out`)
+  const { trace, scenario, seeds } = options
+  if (trace && scenario === undefined && seeds.from !== seeds.to)
+    refuse('--trace applies only to a single schedule', 'name one seed, such as --seeds 17')
+  checkAdversaries(options)
+}
+
+function checkAdversaries({ validators = [validatorsDrawnMin], adversary, byzantine }: SearchOptions): void {
+  const fewest = Math.min(...validators)
+  if (adversary !== undefined && (byzantine ?? faultsTolerated(fewest)) === 0)
+    refuse(`none of ${fewest} validators would be ${adversary}`, 'set --byzantine to 1 or more')
+}
