@@ -24,8 +24,12 @@ export function addSearchCommands(program: Command): void {
       text.split(',').map(wholeNumber(1, 31)),
     )
     .addOption(new Option('--adversary <name>', 'what faulty validators do').choices(adversaryNames))
-    .option('--byzantine <n>', 'how many are adversaries, also more than are tolerated', wholeNumber(0, 31))
-    .option('--twins [n]', 'some validators run twice; with a number, so many of four', wholeNumber(1, 4))
+    .option(
+      '--byzantine <n>',
+      'how many are adversaries, also more than are tolerated, but not all',
+      wholeNumber(0, 31),
+    )
+    .option('--twins [n]', 'some validators run twice; with a number, so many of four, at most 3', wholeNumber(1, 4))
     .option('--shrink', 'make the first failing schedule smaller, and store it')
     .option('--out <file>', 'with --shrink: where to store it', 'search-failure.json')
     .option('--scenario <file>', 'run a stored schedule again')

@@ -24,6 +24,10 @@ test.for([
   ['consensus --seeds 1 --shrink --trace', '--trace does not apply with --shrink'],
   ['consensus --validators 3,4 --adversary silent', 'none of 3 validators would be silent'],
   ['consensus --byzantine 0 --adversary silent', 'none of 4 validators would be silent'],
+  ['consensus --validators 4 --byzantine 4', 'none of 4 validators would be honest'],
+  ['consensus --validators 7,5 --byzantine 6', 'none of 5 validators would be honest'],
+  ['consensus --byzantine 9', 'none of 4 validators would be honest'],
+  ['consensus --twins 4', 'none of 4 validators would be honest'],
 ] as const)('%s is refused', async ([line, message]) => {
   await expect(parse(line)).rejects.toMatchObject({ code: 'usage', message, hint: expect.any(String) })
 })

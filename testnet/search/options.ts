@@ -22,7 +22,7 @@ const needs: readonly (readonly [Name, Name])[] = [
   ['tries', 'bugs'],
 ]
 
-/** The smallest network that a seed draws. */
+/** The smallest network that a seed draws, and the one that a number of twins refers to. */
 const validatorsDrawnMin = 4
 
 const flagOf = (name: Name): string => `--${name.replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`
@@ -46,8 +46,15 @@ export function checkOptions(options: SearchOptions, isGiven: (name: Name) => bo
   checkAdversaries(options)
 }
 
-function checkAdversaries({ validators = [validatorsDrawnMin], adversary, byzantine }: SearchOptions): void {
+function checkAdversaries({ validators = [validatorsDrawnMin], adversary, byzantine, twins }: SearchOptions): void {
   const fewest = Math.min(...validators)
+  const faulty = typeof twins === 'number' ? twins : (byzantine ?? 0)
+  // every rule is about honest validators, so without one all of them hold
+  if (faulty >= fewest)
+    refuse(
+      `none of ${fewest} validators would be honest`,
+      `set ${twins ? '--twins' : '--byzantine'} to ${fewest - 1} or less`,
+    )
   if (adversary !== undefined && (byzantine ?? faultsTolerated(fewest)) === 0)
     refuse(`none of ${fewest} validators would be ${adversary}`, 'set --byzantine to 1 or more')
 }
