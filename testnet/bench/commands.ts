@@ -39,7 +39,7 @@ function withBench(program: Command, usage: string, description: string, given?:
   bench.option('--seconds <n>', 'how long each one measures', wholeNumber(1, 3_600), 30)
   if (given === undefined)
     bench
-      .option('--validators <n>', 'validators of the network', wholeNumber(1, 128), 4)
+      .option('--validators <n>', 'validators of the network; sync and degraded need 4 or more', wholeNumber(1, 128), 4)
       .option('--auditors <n>', 'of purchases: auditors among which the users are divided', wholeNumber(1, 16), 1)
       .option(
         '--warm-up <n>',

@@ -1,4 +1,5 @@
 // The benchmarks by name.
+import { quorumOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
@@ -29,7 +30,10 @@ export const benchNames: readonly string[] = Object.keys(benches)
 /** Run only by name: they take gigabytes of disk, a program that few have, or a picture of their own. */
 export const onRequest: readonly string[] = ['history', 'cometbft', 'engines']
 
-/** Runs one benchmark, or most of them one after the other. Throws `usage` if none has the name. */
+/** These kill a validator, and wait for verdicts of the others. */
+const withOneDead: readonly string[] = ['sync', 'degraded']
+
+/** Runs one benchmark, or most of them one after the other. Throws `usage` if none has the name, or one needs more validators. */
 export async function runBenches(
   name: string | undefined,
   options: BenchOptions,
@@ -38,8 +42,15 @@ export async function runBenches(
 ): Promise<BenchRow[]> {
   if (name !== undefined && !benchNames.includes(name))
     throw new MupibError('usage', `no benchmark is called ${name}`, { hint: `there are: ${benchNames.join(', ')}` })
+  const names = name === undefined ? benchNames.filter(each => !onRequest.includes(each)) : [name]
+  const { validators } = options
+  const killing = names.find(each => withOneDead.includes(each))
+  if (killing !== undefined && quorumOf(validators) === validators)
+    throw new MupibError('usage', `${killing} kills one of ${validators} validators, which leaves no quorum`, {
+      hint: 'use --validators 4 or more, or name another benchmark',
+    })
   const rows: BenchRow[] = []
-  for (const chosen of name === undefined ? benchNames.filter(each => !onRequest.includes(each)) : [name]) {
+  for (const chosen of names) {
     progress(`benchmark ${chosen}`)
     rows.push(...(await benches[chosen]!(options, progress, signal)))
   }

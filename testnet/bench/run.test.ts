@@ -1,0 +1,13 @@
+// Benchmarks that could never end are refused before anything starts.
+import { expect, test } from 'vitest'
+import { runBenches } from './run.ts'
+
+test.for([
+  ['degraded', 2],
+  ['sync', 3],
+  [undefined, 1],
+] as const)('%s is refused with %i validators', async ([name, validators]) => {
+  const started = (line: string): never => expect.unreachable(line)
+  const run = runBenches(name, { seconds: 1, warmUp: 0, validators }, started, new AbortController().signal)
+  await expect(run).rejects.toMatchObject({ code: 'usage', hint: expect.stringContaining('--validators 4') })
+})
