@@ -2,6 +2,7 @@
 
 import { rmSync } from 'node:fs'
 import * as path from 'node:path'
+import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { readGenesis, readIdentity } from '../../node/config.ts'
@@ -185,9 +186,9 @@ function benchNetwork(
         inFlight.delete(one)
       })
       inFlight.add(one)
-      if (inFlight.size >= publicationsInFlight) await Promise.race(inFlight)
+      if (inFlight.size >= publicationsInFlight) await unlessAborted(signal, Promise.race(inFlight))
     }
-    await Promise.all(inFlight)
+    await unlessAborted(signal, Promise.all(inFlight))
   }
   return {
     network,

@@ -1,5 +1,6 @@
 // Submits token blocks that were signed beforehand, a fixed number of them in flight, and checks every verdict.
 
+import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { atMost } from '../../cli/shared/timers.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import { assert } from '../../proto/errors.ts'
@@ -88,9 +89,9 @@ export class BlockLoad {
     return ((this.decided - decided) * tokensPerBlock * 1000) / (performance.now() - start)
   }
 
-  /** Stops the load and waits for the blocks in flight. */
-  async stop(): Promise<void> {
+  /** Stops the load and waits for the blocks in flight, which takes forever without a quorum: the signal ends the wait. */
+  async stop(signal?: AbortSignal): Promise<void> {
     this.#isStopped = true
-    await this.ended
+    await (signal ? unlessAborted(signal, this.ended) : this.ended)
   }
 }

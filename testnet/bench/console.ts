@@ -87,7 +87,7 @@ export async function benchConsole(
       sum.ofConsole += consoleCpu() - before
       await open?.close()
     }
-    await load.stop()
+    await load.stop(signal)
     const [without, watched] = [sums.get(false)!, sums.get(true)!]
     const detail = `${options.validators} validators and their client, blocks of ${tokensPerBlock} tokens, ${blocksInFlight} in flight`
     const rate = (operation: string, { tokens, seconds: passed, cpu }: typeof watched): BenchRow => ({

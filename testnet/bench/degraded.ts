@@ -48,7 +48,7 @@ export async function benchDegraded(
     const before = await endsNow()
     const degraded = await load.rate(seconds, signal)
     const after = await endsNow()
-    await load.stop()
+    await load.stop(signal)
     const most = (end: keyof ViewEnds): number =>
       Math.max(...after.map((ends, index) => ends[end] - before[index]![end]))
     const detail = `${options.validators} validators, blocks of ${tokensPerBlock} tokens, ${blocksInFlight} in flight, ${seconds} s`

@@ -38,7 +38,7 @@ export async function benchHistory(
       const load = new BlockLoad(bench.auditor, rest, { inFlight: blocksInFlight })
       if (rows.length === 0) await load.pass(warmUp, signal)
       const rate = await load.rate(seconds, signal)
-      await load.stop()
+      await load.stop(signal)
       const processes = bench.network.files.validators.map(({ name }) => bench.network.processes.get(name)!)
       const metrics = await Promise.all(processes.map(({ run }) => readMetrics(run.http)))
       const most = (name: string): number => rounded(Math.max(...metrics.map(of => of.get(name) ?? 0)) / megabyte)

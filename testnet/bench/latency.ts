@@ -1,6 +1,7 @@
 // How long a verdict takes one record at a time and at a steady rate, and what an idle network costs.
 
 import { setMaxListeners } from 'node:events'
+import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { decodeRecord } from '../../proto/records.ts'
@@ -34,7 +35,7 @@ export async function benchLatency(
     await load.pass(options.warmUp, signal)
     times.length = 0
     await load.pass(options.seconds, signal)
-    await load.stop()
+    await load.stop(signal)
     const detail = `${options.validators} validators, idle, ${times.length} records of ${tokensPerBlock} tokens`
     progress(`submitting ${steadyRate} records a second for ${options.seconds} s`)
     const open = await submitSteadily(bench.auditor, blocks.slice(load.decided, load.decided + steady), signal)
@@ -53,7 +54,7 @@ async function submitSteadily(
 ): Promise<number[]> {
   setMaxListeners(0, signal)
   const start = performance.now()
-  return Promise.all(
+  const latencies = Promise.all(
     blocks.map(async (bytes, place) => {
       const dueMs = (place * 1_000) / steadyRate
       await whenPassed(start, dueMs, signal)
@@ -61,6 +62,7 @@ async function submitSteadily(
       return performance.now() - start - dueMs
     }),
   )
+  return unlessAborted(signal, latencies)
 }
 
 /** Rows: CPU of each validator of a network on which nothing happens. */

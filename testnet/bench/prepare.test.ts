@@ -1,33 +1,38 @@
 // The load of benchmarks is what the ledger takes: well-formed blocks in a chain, genuine tokens, published hashes.
 import { expect, test } from 'vitest'
+import type { LedgerClient } from '../../node/client/types.ts'
 import { checkForm } from '../../node/ledger/form.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type TokenBlock, verifyRecord } from '../../proto/records.ts'
 import { groupDigest, payloadDigest, TokenHasher, verifyPayload, verifyToken } from '../../proto/token.ts'
+import { BlockLoad } from './block-load.ts'
 import { prepareUsers, spreadBlocks } from './prepare.ts'
+import { prepareUser } from './prepared-user.ts'
 
 const network = '11'.repeat(32)
 
+const bankSeed = randomSeed()
+const auditorSeed = randomSeed()
+const order = {
+  network,
+  bankSeed,
+  bankCertificate: '33'.repeat(32),
+  auditor: 'auditor',
+  auditorSeed,
+  auditorCertificate: '44'.repeat(32),
+  tokenValue: 1n,
+  issuedAt: 1,
+  payBy: 2,
+  expiry: 3,
+  blocks: 2,
+  tokensPerBlock: 10,
+  tokensPerPayment: 5,
+}
+
 test('workers sign blocks that hold, one after the other', async () => {
-  const bankSeed = randomSeed()
-  const auditorSeed = randomSeed()
-  const order = {
-    network,
-    bankSeed,
-    bankCertificate: '33'.repeat(32),
-    auditor: 'auditor',
-    auditorSeed,
-    auditorCertificate: '44'.repeat(32),
-    tokenValue: 1n,
-    issuedAt: 1,
-    payBy: 2,
-    expiry: 3,
-    blocks: 2,
-    tokensPerBlock: 10,
-    tokensPerPayment: 5,
-  }
   const users = await prepareUsers([
     { ...order, user: 1, publication: 2 },
     { ...order, user: 0, publication: 1 },
@@ -64,4 +69,12 @@ test('blocks whose tokens do not fit into one publication go to more users', () 
   const { users, blocks } = spreadBlocks(8, 600, 100)
   expect(blocks * 100).toBeLessThanOrEqual(limits.publicationTokens)
   expect(users * blocks).toBeGreaterThanOrEqual(8 * 600)
+})
+
+test('an interrupt ends the wait for blocks that are never decided', async () => {
+  const { blocks } = prepareUser({ ...order, user: 0, publication: 1 })
+  const stalled = { submit: () => new Promise(() => {}) } as unknown as LedgerClient
+  const load = new BlockLoad(stalled, blocks.values(), { inFlight: 1 })
+  const stopped = new MupibError('stopped', 'enough')
+  await expect(load.stop(AbortSignal.abort(stopped))).rejects.toBe(stopped)
 })

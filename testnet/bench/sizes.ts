@@ -1,7 +1,9 @@
 // Bytes per token: in a record, in a validator's store, and on the wire.
+
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { folderBytes } from '../../cli/shared/files.ts'
+import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import type { Progress } from '../network/network.ts'
 import { onBenchNetwork } from './bench-network.ts'
@@ -29,8 +31,7 @@ export async function benchSizes(options: BenchOptions, progress: Progress, sign
     progress(`submitting ${tokens} tokens`)
     const before = loopbackBytes()
     const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
-    await load.ended
-    signal.throwIfAborted()
+    await unlessAborted(signal, load.ended)
     const sent = before === undefined ? undefined : loopbackBytes()! - before
     const stores = await Promise.all(
       bench.network.files.validators.map(({ folder }) => folderBytes(path.join(folder, 'store'))),

@@ -35,7 +35,7 @@ export async function benchSync(options: BenchOptions, progress: Progress, signa
     progress(`submitting for ${options.seconds} s while ${absent.name} is away`)
     const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
     const live = await load.rate(options.seconds, signal)
-    await load.stop()
+    await load.stop(signal)
     const { http } = bench.network.processes.get(validators[0]!.name)!.run
     const { height } = await getJson<{ height: number }>('/status', http)
     const tokens = load.decided * tokensPerBlock

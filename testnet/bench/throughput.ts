@@ -47,7 +47,7 @@ export async function measureThroughput(
   await load.pass(seconds, signal)
   const measured = end()
   const decided = [...latenciesMs]
-  await load.stop()
+  await load.stop(signal)
   if (decided.length === 0)
     throw new MupibError('usage', 'nothing was decided after the warm-up', { hint: 'measure for more --seconds' })
   return { ...measured, tokens: decided.length * tokensPerBlock, latenciesMs: decided }
