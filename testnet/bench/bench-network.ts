@@ -215,9 +215,10 @@ function benchNetwork(
       const made = { first: preparedHashes.length, count: users, publication: published + 1 }
       const orders = ordersFor(network, genesis, terms, made, { blocks, tokensPerBlock })
       const step = Math.max(1, Math.floor(users / 4))
-      const prepared = await prepareUsers(orders, done => {
+      const onDone = (done: number): void => {
         if (done % step === 0) progress(`signing tokens and blocks of users: ${done} of ${users}`)
-      })
+      }
+      const prepared = await prepareUsers(orders, onDone, signal)
       preparedHashes.push(...prepared.map(({ hashes }) => hashes))
       await publish(preparedHashes.slice(made.first))
       progress(`published ${prepared.length} batches of ${blocks * tokensPerBlock} tokens`)

@@ -78,3 +78,10 @@ test('an interrupt ends the wait for blocks that are never decided', async () =>
   const stopped = new MupibError('stopped', 'enough')
   await expect(load.stop(AbortSignal.abort(stopped))).rejects.toBe(stopped)
 })
+
+test('an interrupt ends the signing', async () => {
+  const stop = new AbortController()
+  const signing = prepareUsers([{ ...order, user: 0, publication: 1 }], undefined, stop.signal)
+  stop.abort(new MupibError('stopped', 'enough'))
+  await expect(signing).rejects.toMatchObject({ code: 'stopped' })
+})

@@ -13,12 +13,13 @@ export function spreadBlocks(
   return { users: Math.ceil((users * blocksPerUser) / blocks), blocks }
 }
 
-/** Prepares all users; tells after each how many are done. */
+/** Prepares all users; tells after each how many are done. Throws the signal's reason if it aborts. */
 export async function prepareUsers(
   orders: readonly UserOrder[],
   onDone?: (count: number) => void,
+  signal?: AbortSignal,
 ): Promise<PreparedUser[]> {
   const file = new URL('./prepare-worker.ts', import.meta.url)
-  const prepared = await runOnCores<UserOrder, PreparedUser>(file, orders, onDone)
+  const prepared = await runOnCores<UserOrder, PreparedUser>(file, orders, onDone, signal)
   return prepared.sort((a, b) => a.publication - b.publication)
 }

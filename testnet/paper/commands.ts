@@ -1,8 +1,10 @@
 // `simulate`: the first paper's simulations on the auditor's own code. One setting with `run`, the paper's figures with `figure`.
+
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { InvalidArgumentError, Option } from 'commander'
 import { writeAtomic } from '../../cli/shared/files.ts'
+import { interruptible } from '../../cli/shared/interrupt.ts'
 import { type Output, pairs, table, toJson } from '../../cli/shared/output.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
@@ -138,7 +140,9 @@ async function writeFigures(reports: readonly FigureReport[], dir: string): Prom
 
 async function figure(names: readonly FigureName[], options: FigureOptions, output: Output): Promise<void> {
   const { out, ...run } = options
-  const reports = await runFigures(names.map(figureNamed), { ...run, onProgress: line => output.progress(line) })
+  const reports = await interruptible(signal =>
+    runFigures(names.map(figureNamed), { ...run, signal, onProgress: line => output.progress(line) }),
+  )
   if (out !== undefined) {
     await writeFigures(reports, out)
     output.progress(`data and pictures are in ${path.resolve(out)}`)

@@ -39,6 +39,7 @@ export interface FigureRun {
   readonly seeds?: number
   readonly slots: number
   readonly onProgress?: (line: string) => void
+  readonly signal?: AbortSignal
 }
 
 export const figureNamed = (name: FigureName): Figure =>
@@ -63,9 +64,10 @@ export async function runFigures(wanted: readonly Figure[], run: FigureRun): Pro
     }
   const keys = [...orders.keys()]
   const file = new URL('./worker.ts', import.meta.url)
-  const results = await runOnCores<RunOrder, RunResult[]>(file, [...orders.values()], done => {
+  const onDone = (done: number): void => {
     if (done % 50 === 0 || done === keys.length) run.onProgress?.(`${done} of ${keys.length} settings run`)
-  })
+  }
+  const results = await runOnCores<RunOrder, RunResult[]>(file, [...orders.values()], onDone, run.signal)
   const byKey = new Map(keys.map((key, at) => [key, results[at]!]))
   const samplesOf = (figure: Figure): FigureSamples => ({
     xs: figure.values,

@@ -34,7 +34,7 @@ export interface CoreWork<Order, Answer> {
   /** Processes at most; one for each core where left out. */
   readonly jobs?: number
   /** Ends all workers at once when it aborts. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
 }
 
 /**
@@ -89,12 +89,14 @@ export async function runOnCores<Order, Answer>(
   file: URL,
   orders: readonly Order[],
   onDone: (count: number) => void = () => {},
+  signal?: AbortSignal,
 ): Promise<Answer[]> {
   const answers: Answer[] = []
   let next = 0
   let done = 0
   await streamOnCores<Order, Answer>(file, {
     jobs: Math.min(os.availableParallelism(), orders.length),
+    signal,
     next: () => orders[next++],
     onAnswer: (answer, number) => {
       answers[number] = answer
