@@ -1,6 +1,8 @@
 // The commands `authority …`: certificates and membership.
+
 import { Option } from 'commander'
 import { type Output, pairs } from '../shared/output.ts'
+import { outputFolder } from '../shared/output-paths.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from './authority.ts'
 
@@ -94,7 +96,7 @@ function addCertificates(authority: Command): void {
   placed(authority.command('issue <name>'))
     .description('issue a certificate into a folder, with a new key unless one is given; nothing goes to the ledger')
     .addOption(new Option('--role <role>', 'of whom').choices(roles).makeOptionMandatory())
-    .requiredOption('--out <dir>', 'folder for certificate.pem and key.json')
+    .requiredOption('--out <dir>', 'folder for certificate.pem and key.json', outputFolder)
     .option('--public-key <hex>', 'the Ed25519 key to certify')
     .option('--days <n>', 'how long it is valid', days, 730)
     .examples('mupib authority issue second-bank --role bank --out ./second-bank')

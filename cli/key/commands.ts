@@ -1,4 +1,5 @@
 // `key create`: creates the key of a member of a new network; only the public part is handed over.
+
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { Option } from 'commander'
@@ -9,6 +10,7 @@ import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
 import { statOf, writeAtomic, writeKeyFile } from '../shared/files.ts'
 import { pairs } from '../shared/output.ts'
+import { outputFolder } from '../shared/output-paths.ts'
 import type { Command } from '../shared/program.ts'
 import { defaultPorts, hostText, type MemberKind, memberRoles, memberToText, parseHost } from './member-file.ts'
 
@@ -60,7 +62,7 @@ export function addKeyCommands(program: Command): void {
       '--host <host>',
       'where others reach it: a name or an address, with :PORT if it is not the usual one',
     )
-    .requiredOption('--out <dir>', 'folder for key.json and member.json')
+    .requiredOption('--out <dir>', 'folder for key.json and member.json', outputFolder)
     .option('--token-value <amount>', 'what a token of a bank is worth, in minor units (default: 1)')
     .examples(
       'mupib key create v1 --role validator --host a.example.org --out ./v1',

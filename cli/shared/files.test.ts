@@ -8,6 +8,7 @@ import { FieldReader } from './config.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
 import { readJson, writeAtomic, writeKeyFile } from './files.ts'
 import { table, toJson } from './output.ts'
+import { outputFile, outputFolder } from './output-paths.ts'
 import { parseSerial } from './serial.ts'
 
 let dir: string
@@ -27,6 +28,18 @@ describe('files', () => {
     fs.mkdirSync(path.join(dir, 'b'))
     expect(() => writeAtomic(path.join(dir, 'b'), 'x')).toThrow(MupibError)
     expect(fs.readdirSync(dir).sort()).toEqual(['a.json', 'b'])
+  })
+
+  it('are refused as outputs before any work if they cannot be written there', () => {
+    const at = (name: string): string => path.join(dir, name)
+    fs.writeFileSync(at('file'), '')
+    for (const good of [at('file'), at('new'), '/dev/null']) expect(outputFile(good)).toBe(good)
+    for (const good of [dir, at('new/deeper')]) expect(outputFolder(good)).toBe(good)
+    for (const bad of [dir, at('new/a.csv'), at('file/a.csv'), at('new/'), ''])
+      expect(() => outputFile(bad), bad).toThrow(withCode('usage'))
+    for (const bad of [at('file'), at('file/deeper'), ''])
+      expect(() => outputFolder(bad), bad).toThrow(withCode('usage'))
+    expect(fs.readdirSync(dir)).toEqual(['file'])
   })
 
   it('of keys are their owner’s only, and hold together', () => {

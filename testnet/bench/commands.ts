@@ -1,10 +1,12 @@
 // The commands `bench` and `channel bench`. What they measure is loaded when it is measured: `channel pay` starts without it.
+
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { Option } from 'commander'
 import { writeAtomic } from '../../cli/shared/files.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
 import { toJson } from '../../cli/shared/output.ts'
+import { outputFolder } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { environment, environmentText } from '../shared/environment.ts'
@@ -48,7 +50,11 @@ function withBench(program: Command, usage: string, description: string, given?:
         15,
       )
   return bench
-    .option('--out <dir>', 'also write bench.json and bench.csv there, and bench.svg of scaling, engines or cometbft')
+    .option(
+      '--out <dir>',
+      'also write bench.json and bench.csv there, and bench.svg of scaling, engines or cometbft',
+      outputFolder,
+    )
     .does(async (output, ...args: unknown[]) => {
       const options = args.at(-2) as {
         seconds: number

@@ -1,9 +1,11 @@
 // The commands `experiment …`: what ships, one run, many seeds, a sweep, a run again. Exit code 0: pass, 1: fail, 4: nothing was shown.
+
 import * as path from 'node:path'
 import { exitCodes } from '../../cli/shared/errors.ts'
 import { writeAtomic } from '../../cli/shared/files.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
 import { type Output, toJson } from '../../cli/shared/output.ts'
+import { outputFolder } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
@@ -177,7 +179,7 @@ function addRun(group: Command): void {
     .option('--set <key=value>', 'another value for a part of the experiment; may be repeated', collect, [])
     .option('--sweep <key=values>', 'all seeds with each of these values, such as validators=4,7,10', once)
     .option('--keep', 'of many runs, keep everything of each, its history included')
-    .option('--out <dir>', 'write everything there (default: a new folder under ./experiments-out)')
+    .option('--out <dir>', 'write everything there (default: a new folder under ./experiments-out)', outputFolder)
     .examples(
       'mupib experiment run leader-crash',
       'mupib experiment run leader-crash --real --out ./crash',
@@ -195,7 +197,7 @@ function addReplay(group: Command): void {
     .command('replay')
     .argument('<report>', 'a report.json, or the folder that a run left')
     .description('run the experiment of a report again, and compare')
-    .option('--out <dir>', 'keep the second run there')
+    .option('--out <dir>', 'keep the second run there', outputFolder)
     .examples('mupib experiment replay experiments-out/leader-crash-simulated-1')
     .does(async (output, name: string, options: { out?: string }) => {
       const recorded = readRecorded(name)
@@ -227,7 +229,7 @@ function addEndurance(group: Command): void {
     .option('--validators <n>', 'validators of the network', wholeNumber(1, limits.validators), 4)
     .option('--users <n>', 'users who buy meanwhile', wholeNumber(1, 999), 4)
     .option('--seed <n>', 'everything drawn at random follows from it', count, 1)
-    .option('--out <dir>', 'for logs and result.json', 'experiments-out/endurance')
+    .option('--out <dir>', 'for logs and result.json', outputFolder, 'experiments-out/endurance')
     .examples(
       'mupib experiment endurance --wallet-kills 200',
       'mupib experiment endurance --kills 500 --power-losses 50 --flips 200 --network-minutes 60',

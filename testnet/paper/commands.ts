@@ -6,6 +6,7 @@ import { InvalidArgumentError, Option } from 'commander'
 import { writeAtomic } from '../../cli/shared/files.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
 import { type Output, pairs, table, toJson } from '../../cli/shared/output.ts'
+import { outputFolder } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import { type TrustModel, trustModels } from '../../proto/records.ts'
@@ -171,7 +172,7 @@ function addFigure(simulate: Command): void {
     .description("the paper's figures: data, pictures, and whether each of its claims holds")
     .option('--seeds <n>', 'seeds 1 to n (default: 20 to 200, by figure)', wholeNumber(1, seedsMax))
     .option('--slots <n>', 'slots of time', wholeNumber(1, slotsMax), slotsDefault)
-    .option('--out <dir>', 'write CSV, JSON and SVG there')
+    .option('--out <dir>', 'write CSV, JSON and SVG there', outputFolder)
     .examples(
       'mupib simulate figure 3',
       'mupib simulate figure all --seeds 40 --out ./figures',

@@ -1,6 +1,8 @@
 // The command `search`: random schedules on all cores, until one breaks a rule.
+
 import { availableParallelism } from 'node:os'
 import { InvalidArgumentError, Option } from 'commander'
+import { outputFile } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
 import { checkOptions } from './options.ts'
@@ -31,7 +33,7 @@ export function addSearchCommands(program: Command): void {
     )
     .option('--twins [n]', 'some validators run twice; with a number, so many of four, at most 3', wholeNumber(1, 4))
     .option('--shrink', 'make the first failing schedule smaller, and store it')
-    .option('--out <file>', 'with --shrink: where to store it', 'search-failure.json')
+    .option('--out <file>', 'with --shrink: where to store it', outputFile, 'search-failure.json')
     .option('--scenario <file>', 'run a stored schedule again')
     .examples(
       'mupib search consensus --seeds 17 --trace',

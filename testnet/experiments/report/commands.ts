@@ -3,6 +3,7 @@
 import * as path from 'node:path'
 import { writeAtomic } from '../../../cli/shared/files.ts'
 import { pairs } from '../../../cli/shared/output.ts'
+import { outputFile } from '../../../cli/shared/output-paths.ts'
 import type { Command } from '../../../cli/shared/program.ts'
 import { openNetwork } from '../../network/folders.ts'
 
@@ -11,7 +12,7 @@ export function addReportCommand(testnet: Command): void {
   testnet
     .command('report')
     .description('a page of what the network has done so far, from its logs and stores')
-    .option('--out <file>', 'where the page goes (default: report.html in its directory)')
+    .option('--out <file>', 'where the page goes (default: report.html in its directory)', outputFile)
     .addHelpText('after', '\nExample:\n  mupib testnet report --out ./network.html')
     .does(async (output, options: { out?: string }) => {
       const network = openNetwork(output.dir)

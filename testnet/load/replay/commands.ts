@@ -1,8 +1,11 @@
 // The commands that replay purchases: `testnet run` with a trace of one's own, `testnet demo` with the one that ships (npm start).
 
+import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { InvalidArgumentError } from 'commander'
+import { statOf } from '../../../cli/shared/files.ts'
 import { interruptible } from '../../../cli/shared/interrupt.ts'
+import { outputFile, outputFolder } from '../../../cli/shared/output-paths.ts'
 import type { Command } from '../../../cli/shared/program.ts'
 import { readTrace } from '../trace/trace.ts'
 
@@ -21,7 +24,11 @@ export function addReplayCommands(testnet: Command): void {
     .command('run <trace>')
     .description('replay the purchases of a CSV file (time,user,vendor,item,price[,behaviour])')
     .option('--speed <factor>', "so many times as fast as the trace's clock (default: as fast as it goes)", positive)
-    .option('--proofs <dir>', 'keep one proof file of each verdict kind there, and the genesis file that checks them')
+    .option(
+      '--proofs <dir>',
+      'keep one proof file of each verdict kind there, and the genesis file that checks them',
+      outputFolder,
+    )
     .option('--outcomes <file>', 'write what became of each purchase, with γ and W after it, into this CSV file')
     .addHelpText(
       'after',
@@ -30,6 +37,9 @@ export function addReplayCommands(testnet: Command): void {
     .does(async (output, trace: string, options: { speed?: number; proofs?: string; outcomes?: string }) => {
       const purchases = readTrace(trace)
       const { proofs, speed, outcomes } = options
+      // the folder of the proofs may be new, and is made before the outcomes are written
+      const isWithProofs = outcomes !== undefined && proofs !== undefined && resolve(outcomes, '..') === resolve(proofs)
+      if (outcomes !== undefined && (!isWithProofs || statOf(proofs))) outputFile(outcomes)
       const chosen = {
         ...(speed === undefined ? {} : { speed }),
         ...(proofs === undefined ? {} : { proofsDir: proofs }),

@@ -1,7 +1,9 @@
 // `testnet trace`: purchases from a seed, of a day of mixed users or after the paper's purchase model.
+
 import * as path from 'node:path'
 import { Option } from 'commander'
 import { writeAtomic } from '../../../cli/shared/files.ts'
+import { outputFile } from '../../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../../cli/shared/program.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { costsOf, perOption, tokenCounts, upToOne } from '../../paper/options.ts'
@@ -75,7 +77,7 @@ export function addTraceCommand(testnet: Command): void {
   testnet
     .command('trace')
     .description('make a purchase trace from a seed')
-    .requiredOption('--out <file>', 'CSV file to write')
+    .requiredOption('--out <file>', 'CSV file to write', outputFile)
     .addOption(
       new Option('--model <name>', 'a day of mixed users, or users of the paper’s purchase model')
         .choices(['day', 'paper'])

@@ -1,0 +1,36 @@
+// Checks the places that a command is to write to before its work begins, so that a mistyped path costs no results.
+// Both checks return the path, and so serve as parsers of options. They create nothing.
+import { accessSync, constants } from 'node:fs'
+import { dirname } from 'node:path'
+import { MupibError } from '../../proto/errors.ts'
+import { statOf } from './files.ts'
+
+/** Checks that a file can be written, in a folder that exists. Throws `usage`, `permission`. */
+export function outputFile(file: string): string {
+  const found = statOf(file)
+  if (found?.isDirectory() || file === '' || file.endsWith('/'))
+    throw new MupibError('usage', `"${file}" names no file`, { hint: 'name a file, not a folder' })
+  const folder = dirname(file)
+  if (!statOf(folder)?.isDirectory())
+    throw new MupibError('usage', `there is no folder ${folder}`, { hint: 'create it, or name another file' })
+  checkWritable(found ? file : folder)
+  return file
+}
+
+/** Checks that a folder can be written into, or created with its parents. Throws `usage`, `permission`. */
+export function outputFolder(folder: string): string {
+  let nearest = folder
+  while (nearest !== '' && !statOf(nearest) && nearest !== dirname(nearest)) nearest = dirname(nearest)
+  if (!statOf(nearest)?.isDirectory())
+    throw new MupibError('usage', `"${nearest}" is no folder`, { hint: 'name a folder; it may be a new one' })
+  checkWritable(nearest)
+  return folder
+}
+
+function checkWritable(path: string): void {
+  try {
+    accessSync(path, constants.W_OK)
+  } catch (cause) {
+    throw new MupibError('permission', `${path} may not be written to`, { hint: 'name another place', cause })
+  }
+}
