@@ -24,3 +24,7 @@ test('a signal ends the work at once', async () => {
   stop.abort(new MupibError('stopped', 'enough'))
   await expect(work).rejects.toMatchObject({ code: 'stopped' })
 })
+
+test('a worker that dies is reported with its order, which repeats the failure', async () => {
+  await expect(runOnCores(worker, [doubled(-7)])).rejects.toThrow(/exit code 3 at .*value: -7/)
+})

@@ -2,6 +2,7 @@
 import { type ChildProcess, type ForkOptions, fork } from 'node:child_process'
 import * as os from 'node:os'
 import { fileURLToPath } from 'node:url'
+import { inspect } from 'node:util'
 import { freshBuild, needsLoader } from '../../cli/built.js'
 import { MupibError } from '../../proto/errors.ts'
 
@@ -47,8 +48,9 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
   const serve = (worker: ChildProcess): Promise<void> =>
     new Promise((resolve, reject) => {
       let number = -1
+      let order: Order | undefined
       const give = (): void => {
-        const order = work.next()
+        order = work.next()
         if (order === undefined) resolve()
         else {
           number = given++
@@ -63,11 +65,14 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
           reject(error)
         }
       })
-      worker.once('exit', code =>
-        reject(
-          signal?.aborted ? signal.reason : new MupibError('bug', `a working process ended with exit code ${code}`),
-        ),
-      )
+      worker.once('exit', (code, killedBy) => {
+        const task = inspect(order, { breakLength: Number.POSITIVE_INFINITY }).slice(0, 300)
+        const failure = new MupibError(
+          'bug',
+          `a working process ended with ${killedBy ?? `exit code ${code}`} at ${task}`,
+        )
+        reject(signal?.aborted ? signal.reason : failure)
+      })
       worker.once('error', reject)
       signal?.addEventListener('abort', () => reject(signal.reason), { once: true })
       give()
