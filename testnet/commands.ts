@@ -4,6 +4,7 @@ import { Option } from 'commander'
 import { readMember } from '../cli/key/member-file.ts'
 import { aborted, interruptible } from '../cli/shared/interrupt.ts'
 import { type Output, pairs, table } from '../cli/shared/output.ts'
+import { outputFolder } from '../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../cli/shared/program.ts'
 import { MupibError } from '../proto/errors.ts'
 import { trustModels } from '../proto/records.ts'
@@ -189,7 +190,7 @@ function addGenerate(testnet: Command): void {
       "GB by which each bank or auditor can make the validators' disks grow in a day (default: 64)",
       wholeNumber(1, 1_000_000),
     )
-    .requiredOption('--out <dir>', 'new directory for the folders')
+    .requiredOption('--out <dir>', 'new directory for the folders', outputFolder)
     .addHelpText(
       'after',
       '\nExamples:\n  mupib testnet generate --hosts a.example.org,b.example.org,10.0.0.3,[fd00::4]:4005 --out ./net\n' +
