@@ -5,8 +5,10 @@ import {
   closeSync,
   fsyncSync,
   openSync,
+  readdirSync,
   readFileSync,
   renameSync,
+  rmdirSync,
   rmSync,
   type Stats,
   statSync,
@@ -36,6 +38,11 @@ export function statOf(path: string): Stats | undefined {
     if (isMissing(error)) return undefined
     throw toMupibError(error)
   }
+}
+
+/** Removes a folder if it exists and is empty. */
+export function removeIfEmpty(folder: string): void {
+  if (statOf(folder)?.isDirectory() && readdirSync(folder).length === 0) rmdirSync(folder)
 }
 
 /** Reads a file's bytes. Throws the given code if it is missing, `permission` if it may not be read. */

@@ -1,7 +1,7 @@
 // The folder that a run leaves: its report as JSON and as a page, what was seen of it, and the experiment as it was run.
-import { mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
-import { statOf, writeAtomic } from '../../cli/shared/files.ts'
+import { removeIfEmpty, statOf, writeAtomic } from '../../cli/shared/files.ts'
 import { toJson } from '../../cli/shared/output.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { AdversaryCode } from './adversaries.ts'
@@ -48,11 +48,6 @@ export async function inFolder<T>(
     }
     throw error
   }
-}
-
-/** Removes a folder in which nothing is, if it is there. */
-export function removeIfEmpty(folder: string): void {
-  if (statOf(folder)?.isDirectory() && readdirSync(folder).length === 0) rmdirSync(folder)
 }
 
 /** Names of the files in a run's folder. */

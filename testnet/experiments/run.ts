@@ -1,10 +1,12 @@
 // Runs one trial: the engine that it asks for, the checkers over what was seen, the report. The one place where these parts are put together;
 // an engine is loaded when it is needed.
+
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
+import { removeIfEmpty } from '../../cli/shared/files.ts'
 import { withAdversaries } from './adversaries.ts'
 import type { Engine, EngineOptions } from './engine.ts'
-import { type RunRecord, removeIfEmpty, writeRun } from './folder.ts'
+import { type RunRecord, writeRun } from './folder.ts'
 import { formatManifest } from './format.ts'
 import { parseManifest } from './parse.ts'
 import { buildReport } from './report/build.ts'

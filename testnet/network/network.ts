@@ -1,7 +1,7 @@
 // Bringing a network up: its folders made if they are missing, its processes started together, each awaited by what it reports.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { readJson } from '../../cli/shared/files.ts'
+import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
 import type { RunInfo } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { reapAbandoned } from '../shared/scratch.ts'
@@ -301,14 +301,6 @@ export async function upNetwork(
     }
     await unlock()
     throw error
-  }
-}
-
-function removeIfEmpty(dir: string): void {
-  try {
-    fs.rmdirSync(dir)
-  } catch {
-    // somebody has put something there, and the error to report is why the network could not be made
   }
 }
 
