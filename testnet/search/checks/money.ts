@@ -48,8 +48,8 @@ const exposureBounded: Checker = run => {
     const { tokens, pending, gammaBefore, gammaAfter, w0 } = block
     const status = statuses.get(user) ?? { w0: w0 ?? 0, blockSize: w0 ?? 0 }
     const ofAuditor = known.get(`${signer}/${user}`) ?? []
-    // what a lost store had delivered comes on top
-    const bound = (ofAuditor.at(-2) ?? status.w0) * (harmed.has(signer) ? 2 : 1)
+    // what a lost store had delivered comes on top, and it may have known a larger W
+    const bound = (ofAuditor.at(-2) ?? status.w0) + (harmed.has(signer) ? status.w0 : 0)
     inquiry.checked += 1
     const delivered = tokens - pending
     if (delivered > 0 && delivered >= bound && signer !== thiefClient && signer !== floodClient)
