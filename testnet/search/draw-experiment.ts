@@ -81,17 +81,28 @@ export function drawExperiment(seed: number): Manifest {
   const isSwindled = seed % 10 === 6 && !manifest.faults.some(({ action }) => action === 'oldSnapshot')
   const load = { ...manifest.load, swindles: isSwindled ? 0.3 : 0 }
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
-  if (seed % 10 === 8) faults.push(...drawPartings(new Random(seed).fork(81), { ...manifest, faults }))
-  if (seed % 10 === 0) return withRestores(new Random(seed).fork(83), { ...manifest, load, faults })
-  if (seed % 10 === 2) return withTwoBanks(new Random(seed).fork(84), { ...manifest, load, faults })
-  if (seed % 20 === 15) return withLosses(new Random(seed).fork(85), { ...manifest, load, faults })
-  if (seed % 10 === 7) return withExpiry(new Random(seed).fork(82), { ...manifest, load, faults })
-  if (seed % 10 !== 9) return { ...manifest, load, faults }
-  const people = drawPeople(new Random(seed).fork(80), manifest)
-  // long enough to see that nobody deals with a revoked party any more
-  const settle = people.some(({ action }) => action === 'revoke') ? 3_000 : manifest.phases.settle
-  return { ...manifest, load, phases: { ...manifest.phases, settle }, faults: [...faults, ...people] }
+  const twisted = twists.filter(({ isOf }) => isOf(seed))
+  if (seed >= mixedFrom)
+    twisted.push(...new Random(seed).fork(86).shuffle(twists.filter(twist => !twisted.includes(twist))))
+  return twists
+    .filter(twist => twisted.slice(0, 2).includes(twist))
+    .reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), { ...manifest, load, faults })
 }
+
+/** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
+const twists = [
+  { isOf: (seed: number) => seed % 10 === 9, stream: 80, add: withPeople },
+  { isOf: (seed: number) => seed % 10 === 8, stream: 81, add: withPartings },
+  { isOf: (seed: number) => seed % 20 === 15, stream: 85, add: withLosses },
+  { isOf: (seed: number) => seed % 10 === 0, stream: 83, add: withRestores },
+  { isOf: (seed: number) => seed % 10 === 7, stream: 82, add: withExpiry },
+  { isOf: (seed: number) => seed % 10 === 2, stream: 84, add: withTwoBanks },
+]
+
+/** From this seed on, every schedule has two twists. */
+const mixedFrom = 1_000_000
+
+const isSlowRun = ({ load }: Manifest): boolean => load.deadline > 8_000
 
 const once = { lasts: undefined, every: undefined }
 
@@ -105,7 +116,7 @@ const drawStretch = (random: Random, { phases }: Manifest): Pick<Fault, 'at' | '
 function withRestores(random: Random, manifest: Manifest): Manifest {
   const { network, load, phases, faults } = manifest
   // a restored wallet needs a bank and an auditor that are there in the end, and a copy an open wallet
-  if (faults.some(({ action }) => ['revoke', 'oldWallet', 'join'].includes(action)) || load.deadline > 8_000)
+  if (faults.some(({ action }) => ['revoke', 'remove', 'oldWallet', 'join'].includes(action)) || isSlowRun(manifest))
     return manifest
   const deadline = Math.min(load.deadline, 3_000)
   const action = network.auditors > 1 && random.chance(0.3) ? 'changeAuditor' : 'restoreWallets'
@@ -129,7 +140,7 @@ function withRestores(random: Random, manifest: Manifest): Manifest {
 function withLosses(random: Random, manifest: Manifest): Manifest {
   const { network, load, phases } = manifest
   const others = manifest.faults.filter(({ action }) => action !== 'oldWallet' && action !== 'oldSnapshot')
-  if (others.some(({ action }) => ['revoke', 'join'].includes(action)) || load.deadline > 8_000) return manifest
+  if (others.some(({ action }) => ['revoke', 'join'].includes(action)) || isSlowRun(manifest)) return manifest
   const parties = ['bank', 'auditor', network.auditors > 1 ? 'auditor-2' : 'auditor', 'vendor-1']
   const first = random.below(phases.faults)
   const times = [first, random.pick([first, random.below(phases.faults)])]
@@ -160,7 +171,9 @@ function withTwoBanks(random: Random, manifest: Manifest): Manifest {
   // wherever a fault names the bank
   const faults: Fault[] = JSON.parse(JSON.stringify(manifest.faults), (_, value) => (value === 'bank' ? hit : value))
   const party = random.pick(['users', 'users', 'auditor', load.channels ? 'till' : 'vendor-1'])
-  if (!faults.some(({ action }) => action === 'oldWallet') && random.chance(0.7))
+  // a restored wallet looks for its later orders only at the bank that it names
+  const isRestored = party === 'users' && faults.some(({ action }) => action === 'restoreWallets')
+  if (!faults.some(({ action }) => action === 'oldWallet') && random.chance(0.7) && !isRestored)
     faults.push({ ...drawStretch(random, manifest), action: 'changeBank', party })
   return { ...manifest, network: { ...network, banks: 2 }, faults }
 }
@@ -181,16 +194,23 @@ function withExpiry(random: Random, manifest: Manifest): Manifest {
 }
 
 /** Wallets are interrupted again and again, and most second auditors are removed. */
-function drawPartings(random: Random, { network, phases, faults }: Manifest): Fault[] {
+function withPartings(random: Random, manifest: Manifest): Manifest {
+  const { network, phases, faults } = manifest
   const restarts: Fault = { ...once, at: random.below(200), every: random.pick([130, 450]), action: 'restartWallets' }
   // these need an open wallet, or an auditor that can still start
-  if (faults.some(({ action }) => action === 'oldWallet')) return []
-  if (network.auditors < 2 || changesCertificate(faults, 'auditor-2') || random.chance(0.3)) return [restarts]
-  return [restarts, { ...once, at: random.below(phases.faults), action: 'remove', member: 'auditor-2' }]
+  if (faults.some(({ action }) => action === 'oldWallet')) return manifest
+  // each open payment becomes a return, and on slow links those would outlast the run
+  const stays =
+    isSlowRun(manifest) || network.auditors < 2 || changesCertificate(faults, 'auditor-2') || random.chance(0.3)
+  const removals: Fault[] = stays
+    ? []
+    : [{ ...once, at: random.below(phases.faults), action: 'remove', member: 'auditor-2' }]
+  return { ...manifest, faults: [...faults, restarts, ...removals] }
 }
 
 /** The certificate of a vendor or a user is renewed, revoked, replaced, or revoked and then replaced. */
-function drawPeople(random: Random, { load, phases }: Manifest): Fault[] {
+function withPeople(random: Random, manifest: Manifest): Manifest {
+  const { load, phases, faults } = manifest
   const member = random.pick(load.channels ? ['till', 'client-1'] : ['vendor-1', 'user-1'])
   const steps = random.pick([
     ['revoke'],
@@ -199,7 +219,10 @@ function drawPeople(random: Random, { load, phases }: Manifest): Fault[] {
     ...(load.channels ? [] : [['admit'], ['revoke', 'admit']]),
   ] as ('revoke' | 'renew' | 'admit')[][])
   const times = steps.map(() => random.below(phases.faults)).sort((a, b) => a - b)
-  return steps.map((action, at) => ({ ...once, at: times[at]!, action, member }))
+  const changes = steps.map((action, at): Fault => ({ ...once, at: times[at]!, action, member }))
+  // long enough to see that nobody deals with a revoked party any more
+  const settle = steps.includes('revoke') ? 3_000 : phases.settle
+  return { ...manifest, phases: { ...phases, settle }, faults: [...faults, ...changes] }
 }
 
 /** Most members that are revoked get a new key, and some second auditors are not there from the start. */
