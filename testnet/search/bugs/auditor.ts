@@ -156,5 +156,10 @@ export const auditorBugs: readonly PlantedBug[] = [
     'bank-asked-once',
     'an auditor that starts while its bank is away never finds out that its store is old',
     change('cli/auditor/store-check.ts', '&& !(await ask()))', '&& (BUG || !(await ask())))'),
+    change(
+      'cli/auditor/store-check.ts',
+      'const isCovered = time',
+      'const isCovered = !(context.uncheckedUpTo > 0 && BUG) && time',
+    ),
   ),
 ]
