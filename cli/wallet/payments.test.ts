@@ -102,7 +102,7 @@ describe('a payment at the real auditor', () => {
     expect(signed).toHaveBeenCalledTimes(5)
     // each of them by whom it is for, the payment by the auditor as well, the authorization by the user; and five tokens
     expect(verified).toHaveBeenCalledTimes(12)
-    expect(calls).toEqual(['/payments?wait=1', '/payments', '/transfers'])
+    expect(calls).toEqual(['/payments?wait=1', expect.stringMatching(/^\/payments\?newest=[0-9a-f]+$/), '/transfers'])
     // what each party signs, and what it is told
     expect(written.map(write => write.mock.calls.length)).toEqual([2, 2])
     expect(store.batchNumber - before).toBe(2)
