@@ -193,7 +193,9 @@ export class Intake {
 
   #take(digest: Digest, presented: Presented, vendor: Certificate): void {
     const { payment } = presented
-    if (Date.now() > payment.details.deadline) this.#checkUnanswered(payment)
+    const now = Date.now()
+    const isLate = now > payment.details.deadline || payment.tokens.some(({ group }) => now > group.payBy)
+    if (isLate) this.#checkUnanswered(payment)
     const { findings, authorizations, queues } = this.#parts
     const kept = this.#keptOf(presented, vendor)
     const { store, home } = this.#context
