@@ -109,7 +109,7 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   // one transfer that no bank takes does not keep the others from it
   const [, , first] = await till.sales()
   const forged = { ...first!.transfer!, signature: new Uint8Array(64) }
-  await till.store.putStatus({ ...first!, transfer: forged }, first!)
+  await till.store.putStatus({ ...first!, transfer: forged })
 
   endMember(world.net, 'auditor')
   await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))

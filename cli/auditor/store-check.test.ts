@@ -75,6 +75,20 @@ it('is refused, and again while the bank is away', async () => {
   await expect(Auditor.open({ home: auditor.home })).rejects.toMatchObject(behind)
 })
 
+/** Turns the store into a copy from the time when an approved payment was still held. */
+async function holdAgain({ digest }: PaymentEntry): Promise<void> {
+  const { store } = auditor.context
+  const { statement } = store.payments.authorization(digest)!
+  await store.write([
+    store.payments.putAuthorization(signStatement({ ...statement, answer: 'pending' }, auditor.home.key)),
+  ])
+}
+
+it('is refused if it holds a payment as pending that the bank has paid', async () => {
+  await holdAgain(await buy(3n))
+  await expect(world.restartAuditor(asItIs)).rejects.toMatchObject(behind)
+})
+
 it('is refused although the bank has paid an older transfer last', async () => {
   await world.till('cafe')
   await buy(3n, 'cafe')
@@ -221,6 +235,18 @@ describe('with a till as the only witness', () => {
     wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 2n }).catch(() => {})
     await expect(auditor.failed).rejects.toMatchObject(behind)
     expect(auditor.status()).toMatchObject({ payments: 0 })
+  })
+
+  it('stops for an approval that it holds as pending, which no answer with an earlier date displaces', async () => {
+    const entry = await buy(3n)
+    const { store } = kiosk.till
+    const sale = kiosk.till.sale(entry.digest)
+    const earlier = { ...sale.authorization!.statement, payload: 'ab'.repeat(32), time: 1 }
+    await store.putStatus({ ...sale, authorization: signStatement(earlier, auditor.home.key) })
+    await holdAgain(entry)
+    await expect(auditor.storeCheck.hear('kiosk', store.newestOf('auditor')!)).rejects.toMatchObject({
+      code: 'stopped',
+    })
   })
 
   it('goes on after a forged authorization, and after one that no recovery would cover', async () => {

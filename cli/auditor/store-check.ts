@@ -112,11 +112,13 @@ export class StoreCheck {
     const context = this.#context
     const { store, home } = context
     const shown = { signature: newest.slice(0, 2 * signatureBytes), content: newest.slice(2 * signatureBytes) }
-    const { payload, time } = statementFromJson('authorization', shown).statement
+    const { payload, time, answer } = statementFromJson('authorization', shown).statement
     // only what a recovery would cover counts, or the same authorization would stop the auditor again after it
     const isCovered = time > store.recoveredAt() && time <= Date.now() + home.genesis.timing.driftMs
-    if (!isCovered || store.payments.authorization(payload) || !ownStatement(home, 'authorization', shown, payload))
-      return
+    // a copy may hold as pending what was approved later, and may even have declined it since
+    const kept = store.payments.authorization(payload)?.statement.answer
+    const isKept = answer === 'approved' ? kept === answer : kept !== undefined
+    if (!isCovered || isKept || !ownStatement(home, 'authorization', shown, payload)) return
     context.stopOn(await this.#noteBehind(`${vendor} holds an authorization of this auditor that its store lacks`))
     throw new MupibError('stopped', 'the auditor stops, because its store is an old copy')
   }
@@ -126,8 +128,8 @@ export class StoreCheck {
     // a vendor can bring what a lost store had signed at any time, and a thief can sign more
     if (time <= this.#recoveredAt || (bank !== home.own.bank && home.members.isRetired(signer, Date.now())))
       return false
-    // any answer will do, since a recovery could not change it
-    return store.payments.authorization(payload) === undefined
+    // any final answer will do, since a recovery could not change it
+    return (store.payments.authorization(payload)?.statement.answer ?? 'pending') === 'pending'
   }
 
   async close(): Promise<void> {

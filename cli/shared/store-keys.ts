@@ -75,7 +75,7 @@ export const actorPrefixes = {
   saleByNumber: 0x53, // number (8) → payload digest
   loss: 0x54, // name of an auditor or a bank → when it last lost its store, or may have; it got back what auditors had signed before
   paidAt: 0x55, // name of a bank → nothing; an auditor has ordered a transfer to this vendor there
-  newestAuthorization: 0x56, // name of an auditor → its first authorization on the payment that it answered last
+  newestAuthorization: 0x56, // name of an auditor → its newest authorization
 
   walletToken: 0x60, // bank (32), publication (8), index (8) → a token that a user holds, and whether it is free
   walletGroup: 0x61, // bank (32), publication (8) → what the user's tokens of a publication share, with the publication's proof

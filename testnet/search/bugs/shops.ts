@@ -74,8 +74,8 @@ export const shopBugs: readonly PlantedBug[] = [
     'the till gives a receipt that is not on its disk',
     change(
       till,
-      '      await this.#persist(this.store.putStatus(sale, before))\n',
-      '      if (!BUG) await this.#persist(this.store.putStatus(sale, before))\n',
+      '      await this.#persist(this.store.putStatus(sale))\n',
+      '      if (!BUG) await this.#persist(this.store.putStatus(sale))\n',
     ),
   ),
   bug(
