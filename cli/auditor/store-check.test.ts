@@ -5,6 +5,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { type Authorization, signStatement } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { Bank } from '../bank/bank.ts'
+import { statementToText } from '../shared/authorization.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, writeHome } from '../testing/homes.ts'
@@ -249,12 +250,29 @@ describe('with a till as the only witness', () => {
     })
   })
 
+  it('has a sale back that its lost store had dated ahead', async () => {
+    const { digest } = await buy(3n)
+    const sale = kiosk.till.sale(digest)
+    const ahead = { ...sale.authorization!.statement, time: Date.now() + 600_000 }
+    await kiosk.till.store.putStatus({ ...sale, authorization: signStatement(ahead, auditor.home.key) })
+    auditor = await world.restartAuditor(wipe, true)
+    await vi.waitFor(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
+  })
+
+  it('is not stopped again after its recovery by what its lost store had dated ahead', async () => {
+    const { digest } = await buy(3n)
+    const { statement } = auditor.context.store.payments.authorization(digest)!
+    auditor = await world.restartAuditor(wipe, true)
+    const ahead = { ...statement, payload: 'ab'.repeat(32), time: Date.now() + 500 }
+    await later(() => auditor.storeCheck.hear('kiosk', statementToText(signStatement(ahead, auditor.home.key))))
+  })
+
   it('goes on after a forged authorization, and after one that no recovery would cover', async () => {
     const { digest } = await buy(3n)
     const { statement } = auditor.context.store.payments.authorization(digest)!
     const show = (changes: Partial<Authorization>, key = auditor.home.key): Promise<void> => {
-      const { signature, content } = signStatement({ ...statement, payload: 'ab'.repeat(32), ...changes }, key)
-      return auditor.storeCheck.hear('kiosk', toHex(signature) + toHex(content))
+      const shown = signStatement({ ...statement, payload: 'ab'.repeat(32), ...changes }, key)
+      return auditor.storeCheck.hear('kiosk', statementToText(shown))
     }
     await show({}, kiosk.till.home.key)
     await show({ time: auditor.context.store.recoveredAt() })

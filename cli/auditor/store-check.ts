@@ -3,10 +3,9 @@
 // from starting, and is asked until it answers.
 import { createBackoff } from '../../node/p2p/backoff.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { signatureBytes } from '../../proto/keys.ts'
 import type { Transfer } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
-import { statementFromJson } from '../shared/authorization.ts'
+import { statementFromJson, statementJsonOf } from '../shared/authorization.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CallerIdentity } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
@@ -33,6 +32,8 @@ export class StoreCheck {
   /** As it was at the start: what the own bank says about a new store excuses nothing at the others. */
   readonly #recoveredAt: number
   readonly #asking: Promise<void>[] = []
+  /** False after a start with a recovery, which has dealt with every earlier store, whatever dates that has signed. */
+  #isInDoubt = false
 
   constructor(context: Context, checks: CertificateChecks) {
     this.#context = context
@@ -44,6 +45,7 @@ export class StoreCheck {
   async run(): Promise<void> {
     const context = this.#context
     const { store, home } = context
+    this.#isInDoubt = true
     const { length } = await store.lostBlocks()
     if (length > 0) throw behind(`the ledger has ${length} blocks of this auditor that its store lacks`)
     if (store.recovery()?.isComplete === false)
@@ -105,13 +107,14 @@ export class StoreCheck {
   }
 
   /**
-   * Checks the newest authorization that a vendor holds: signature, then content, in hex. If it proves a loss, the auditor
+   * Checks the newest authorization that a vendor holds, as `statementToText` writes it. If it proves a loss, the auditor
    * stops, and this throws `stopped`. Throws `malformed`.
    */
   async hear(vendor: string, newest: string): Promise<void> {
+    if (!this.#isInDoubt) return
     const context = this.#context
     const { store, home } = context
-    const shown = { signature: newest.slice(0, 2 * signatureBytes), content: newest.slice(2 * signatureBytes) }
+    const shown = statementJsonOf(newest)
     const { payload, time, answer } = statementFromJson('authorization', shown).statement
     // only what a recovery would cover counts, or the same authorization would stop the auditor again after it
     const isCovered = time > store.recoveredAt() && time <= Date.now() + home.genesis.timing.driftMs

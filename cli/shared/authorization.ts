@@ -1,9 +1,11 @@
 // Reads what auditors and vendors signed about a payment. Checks signature, network and payment before anything in it
 // is used.
-import { bytesOfHex } from '../../proto/bytes.ts'
+
+import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { signatureBytes } from '../../proto/keys.ts'
 import {
   type Authorization,
   decodeStatement,
@@ -31,6 +33,15 @@ export function statementFromJson<K extends StatementKind>(
   fields.end()
   return statement
 }
+
+/** Returns a statement as one word, for a URL: signature, then content, in hex. */
+export const statementToText = ({ signature, content }: SignedStatement): string => toHex(signature) + toHex(content)
+
+/** Splits what `statementToText` wrote. Checks nothing. */
+export const statementJsonOf = (text: string): StatementJson => ({
+  signature: text.slice(0, 2 * signatureBytes),
+  content: text.slice(2 * signatureBytes),
+})
 
 function checkSigned(
   signed: SignedStatement,
