@@ -37,10 +37,10 @@ export function staticRefusal(
   return details.price === 0n || totalOf(worth) !== details.price ? 'price' : undefined
 }
 
-/** Returns the facts that the queue needs, for a payment that passed `staticRefusal`. */
+/** Returns the facts that the queue needs. A payment with a token of an unknown bank is worth nothing. */
 export function factsOf(payment: PresentedPayment, members: Members): PaymentFacts {
   const { tokens, details } = payment
-  const groups: string[] = []
+  const groups = new Set<string>()
   let payBy = Number.MAX_SAFE_INTEGER
   let last: unknown
   for (const { group } of tokens) {
@@ -48,9 +48,8 @@ export function factsOf(payment: PresentedPayment, members: Members): PaymentFac
     if (group === last) continue
     last = group
     payBy = Math.min(payBy, group.payBy)
-    const name = `${group.bank}/${group.publication}/${group.value}/${group.issuedAt}/${group.payBy}/${group.expiry}`
-    if (!groups.includes(name)) groups.push(name)
+    groups.add(`${group.bank}/${group.publication}/${group.value}/${group.issuedAt}/${group.payBy}/${group.expiry}`)
   }
   const worth = worthOf(payment, members) ?? noWorth
-  return { tokens: tokens.length, worth, groups, deadline: details.deadline, payBy }
+  return { tokens: tokens.length, worth, groups: [...groups], deadline: details.deadline, payBy }
 }

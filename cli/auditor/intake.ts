@@ -32,6 +32,7 @@ import type { FindingKind, Findings } from './findings.ts'
 import { LostPayments } from './lost-payments.ts'
 import type { KeptPayment, PaymentMark, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
+import { timeRefusal } from './rules.ts'
 import type { Settling } from './settling.ts'
 
 /** How long a long poll waits for the verdict, in milliseconds. */
@@ -193,12 +194,11 @@ export class Intake {
 
   #take(digest: Digest, presented: Presented, vendor: Certificate): void {
     const { payment } = presented
-    const now = Date.now()
-    const isLate = now > payment.details.deadline || payment.tokens.some(({ group }) => now > group.payBy)
-    if (isLate) this.#checkUnanswered(payment)
+    const { store, home } = this.#context
+    const facts = factsOf(payment, home.members)
+    if (timeRefusal(facts, Date.now())) this.#checkUnanswered(payment)
     const { findings, authorizations, queues } = this.#parts
     const kept = this.#keptOf(presented, vendor)
-    const { store, home } = this.#context
     const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
     const reason = staticRefusal(payment, home) ?? (this.#hasAccount(payment) ? undefined : 'no_account')
     if (reason !== undefined) {
@@ -207,7 +207,6 @@ export class Intake {
       void this.#context.write(changes)
       return
     }
-    const facts = factsOf(payment, home.members)
     const taken = { payment, vendor: vendor.facts.publicKey, worth: totalOf(facts.worth) }
     queues.place(toHex(payment.holder), { digest, facts, payment: taken }, () => [keep])
     this.#payments += 1

@@ -202,7 +202,7 @@ export const worthOfAll = (payments: readonly OpenPayment<unknown>[]): Worth =>
   sumWorth(payments.map(({ facts }) => facts.worth))
 
 /** Returns why a payment comes too late, if it does. Asked again for held payments. */
-function timeRefusal({ deadline, payBy }: PaymentFacts, now: number): RefusalReason | undefined {
+export function timeRefusal({ deadline, payBy }: PaymentFacts, now: number): RefusalReason | undefined {
   if (now > deadline) return 'deadline_passed'
   return now > payBy ? 'pay_by_passed' : undefined
 }
