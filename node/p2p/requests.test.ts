@@ -68,7 +68,7 @@ describe('requests', () => {
 
   it('time out, and a late answer disturbs nothing', async () => {
     let release = (): void => {}
-    const { requests, to } = await pair(async (_peerId, request) => {
+    const { requests, asker, to } = await pair(async (_peerId, request) => {
       if (numberOf(request) === 1) await new Promise<void>(resolve => (release = resolve))
       return request
     })
@@ -77,6 +77,7 @@ describe('requests', () => {
     })
     release()
     expect(numberOf(await requests.request(to, numbered(2), generous))).toBe(2)
+    expect(asker.score.points(to)).toBe(0)
   })
 
   it('wait for an answer that keeps coming, but not for one that takes too long in all', async () => {
@@ -136,6 +137,27 @@ describe('requests', () => {
     const answer = asker.requests.request(liar.host.peerId, numbered(1), { ...generous, maxResponseBytes: 100 })
     await expect(answer).rejects.toMatchObject({ code: 'too_large' })
     expect(asker.host.score.points(liar.host.peerId)).toBeGreaterThan(0)
+  })
+
+  it('have one answer each: a peer that sends more loses points', async () => {
+    const admitted = validators(2)
+    const asker = await createNode(1, admitted, async () => new Uint8Array(1))
+    const liar = await createTestHost(2, admitted)
+    await liar.host.handle(liar.host.protocol('fetch'), ['validator'], raw => {
+      const stream = new FramedStream(raw, {
+        frameBytesMax: 1_000,
+        queueBytesMax: 1_000,
+        queueFramesMax: 10,
+        onFrame(frame) {
+          for (const answer of [1, 2]) stream.send(Uint8Array.of(...frame.subarray(0, 4), 1, answer))
+        },
+      })
+    })
+    await liar.host.start()
+    await asker.host.dial(liar.host.peerId, liar.host.multiaddrs())
+    await until(() => asker.requests.reachablePeers().length === 1)
+    expect(await asker.requests.request(liar.host.peerId, numbered(1), generous)).toEqual(Uint8Array.of(1))
+    await until(() => asker.host.score.points(liar.host.peerId) > 0)
   })
 
   it('carry the code of a refusal, and an error of the server stays there', async () => {

@@ -146,11 +146,17 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
   })
 
   const waitingByPeer = new Map<string, Map<number, Waiting>>()
+  /** Requests on the stream to each peer that it has not answered, including those that timed out. */
+  const unanswered = new Map<string, number>()
   let lastId = 0
 
   const onAnswer = (peerId: string, frame: Uint8Array): void => {
     const { id, kind } = header(frame)
     if (kind === kinds.request) throw new MupibError('malformed', 'a request where an answer is expected')
+    // Answers count against no share of the time, so their number has to be limited.
+    const owed = unanswered.get(peerId)
+    if (!owed) throw new MupibError('malformed', 'more answers than requests')
+    unanswered.set(peerId, owed - 1)
     // an answer that nobody waits for arrived after its timeout
     const waiting = waitingByPeer.get(peerId)?.get(id)
     if (waiting === undefined) return
@@ -185,6 +191,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
     onDown(peerId, end) {
       const waiting = waitingByPeer.get(peerId)
       waitingByPeer.delete(peerId)
+      unanswered.delete(peerId)
       if (isPeersFault(end) || end === 'handler') host.penalize(peerId, networkLimits.penaltyMalformed, `fetch_${end}`)
       for (const { settle } of [...(waiting?.values() ?? [])])
         settle(new MupibError('unreachable', `${peerId} went away`, { peerId }))
@@ -210,6 +217,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
       }
       lastId = (lastId + 1) >>> 0
       const id = lastId
+      unanswered.set(peerId, (unanswered.get(peerId) ?? 0) + 1)
       return new Promise((resolve, reject) => {
         const begunAt = performance.now()
         const giveUpAt = begunAt + timeoutMs
