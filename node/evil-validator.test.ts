@@ -441,6 +441,16 @@ describe('fetches', () => {
     await decide()
   })
 
+  it('that are answered with something of another type cost the connection', async () => {
+    const { evil, honest } = await setUp()
+    const victim = honest[0]!
+    evil.answer = () => ({ type: 'range', blocks: [], proof: undefined })
+    await until(() => {
+      evil.send(victim, { type: 'announcement', digests: [sha256Hex(noise(8))] })
+      return !evil.host.isConnected(victim.peerId)
+    })
+  })
+
   it('of a node that starts or is behind are answered with lies of every kind, and it comes up all the same', async () => {
     const setting = await setUp()
     const { evil, decide, net, honest } = setting

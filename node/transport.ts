@@ -299,7 +299,7 @@ class ValidatorTransport implements Transport {
       maxResponseBytes: limits.fetchBytes,
     })
     try {
-      return decodeFetchResponse(answer)
+      return decodeFetchResponse(answer, request.type)
     } catch (error) {
       if (isSendersFault(codeOf(error))) this.blame(peer, `an answer that is ${codeOf(error)}`)
       throw error

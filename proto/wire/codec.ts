@@ -248,8 +248,13 @@ export function encodeFetchResponse(response: FetchResponse): Uint8Array {
   }
 }
 
-export function decodeFetchResponse(bytes: Uint8Array): FetchResponse {
-  const response = mupib.FetchResponse.decode(checked(bytes, fetchResponseRule, limits.fetchBytes))
+const responseFields = { records: 1, block: 2, certificates: 3, range: 4, heldVotes: 5 } as const
+
+/** Decodes an answer. If `asked` is given, refuses any other type unread: a range may take half a second to decode. */
+export function decodeFetchResponse(bytes: Uint8Array, asked?: FetchRequest['type']): FetchResponse {
+  const field = asked && responseFields[asked]
+  const rule = field ? { [field]: fetchResponseRule[field]! } : fetchResponseRule
+  const response = mupib.FetchResponse.decode(checked(bytes, rule, limits.fetchBytes))
   switch (response.body) {
     case 'records':
       return { type: 'records', records: response.records.records ?? [] }
