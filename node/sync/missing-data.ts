@@ -20,6 +20,8 @@ import type { HeldVotesBytes } from '../../proto/wire/codec.ts'
 import { codeOf, isOfTheMoment, isSendersFault } from '../faults.ts'
 import type { Admission } from '../mempool/admission.ts'
 import type { FairQueue } from '../mempool/fair-queue.ts'
+import { networkLimits } from '../p2p/limits.ts'
+import { TimeShares } from '../p2p/time-shares.ts'
 import type { Executor } from '../replica/executor.ts'
 import type { SignatureVerifier } from '../replica/signatures.ts'
 import type { Attempt, Fetcher } from './fetcher.ts'
@@ -48,6 +50,8 @@ export interface MissingDataPorts {
 
 export class MissingData {
   readonly #ports: MissingDataPorts
+  /** Time spent on announced records, by validator. */
+  readonly #shares = new TimeShares()
 
   constructor(ports: MissingDataPorts) {
     this.#ports = ports
@@ -55,7 +59,7 @@ export class MissingData {
 
   /** Fetches records that a validator announced, if they are not held here. */
   fetchAnnounced(from: number, digests: readonly Digest[]): void {
-    const { executor, admission } = this.#ports
+    const { executor } = this.#ports
     const name = `announced/${from}`
     // It announces the record again while it is pending, so do not look it up if it cannot be requested now.
     if (this.#ports.fetcher.isPursuing(name)) return
@@ -73,11 +77,23 @@ export class MissingData {
         return { type: 'records', digests: unknown.slice(0, limits.fetchRecords / 2 ** slowness) }
       },
       async (peer, response): Promise<Attempt> => {
-        if (response.type === 'records') await this.#takeRecords(peer, response.records, bytes => admission.take(bytes))
+        if (response.type === 'records')
+          await this.#takeRecords(peer, response.records, bytes => this.#takeAnnounced(name, bytes))
+        // The announcer decides how often it is asked, and what its records cost here.
+        await this.#shares.rest(name)
         return 'done'
       },
       from,
     )
+  }
+
+  #takeAnnounced(announcer: string, bytes: Uint8Array): void {
+    const begun = performance.now()
+    try {
+      this.#ports.admission.take(bytes)
+    } finally {
+      this.#shares.chargeSince(announcer, begun, networkLimits.requestChargeMs)
+    }
   }
 
   /** Fetches records that a block needs. The admission reports when they have arrived. */
