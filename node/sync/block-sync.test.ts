@@ -109,6 +109,23 @@ describe('catching up', () => {
       expect(behind.home.chain.mustHave(height).block).toEqual(ahead.home.chain.mustHave(height).block)
   })
 
+  it('executes nothing of a run that is longer than asked for, but takes one block of any size', async () => {
+    const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+    for (let i = 0; i < 5; i++) await ahead.extend([ahead.publication(1_000)])
+    await ahead.finalize()
+    const liar: Peer = async request => {
+      const response = await ahead.answer(request.type === 'range' ? { ...request, bytes: 1_000_000 } : request)
+      if (response.type !== 'range') return response
+      // The signature of the last record is checked only after all other blocks are executed.
+      const { block, records } = response.blocks.at(-1)!
+      const forged = Uint8Array.from(records[0]!).fill(0, -8)
+      return { ...response, blocks: response.blocks.with(-1, { block, records: [forged] }) }
+    }
+    const follow = vi.spyOn(behind.executor, 'follow')
+    expect(await catchUp(behind, ahead, [liar, request => ahead.answer(request)], 1)).toEqual([0])
+    expect(follow).toHaveBeenCalledTimes(1)
+  })
+
   it('takes any number of blocks under one certificate, in runs, and proves every record in them', async () => {
     const ahead = await TestLedger.open(genesis)
     const records = new Map([1, 700, 1_100, 2_100].map(height => [height, ahead.publication(1)]))

@@ -70,16 +70,19 @@ export class BlockSync {
     this.#target = Math.max(this.#target, certificate.view)
     const { executor, fetcher } = this.#ports
     let bytes = runBytesFirst
+    let asked = bytes
     fetcher.pursue(
       'catch-up',
       undefined,
       () => executor.tip.block.header.view < this.#target,
-      slowness => ({
-        type: 'range',
-        fromHeight: executor.tip.block.header.height + 1,
-        bytes: Math.min(bytes, runBytes / 2 ** slowness),
-      }),
+      slowness => {
+        asked = Math.min(bytes, runBytes / 2 ** slowness)
+        return { type: 'range', fromHeight: executor.tip.block.header.height + 1, bytes: asked }
+      },
       async (peer, response) => {
+        // A false signature at the end of a run wastes the execution of all blocks before it.
+        if (response.type === 'range' && response.blocks.length > 1 && bytesIn(response) > asked)
+          throw new MupibError('too_large', 'a longer run than asked for')
         // Never `done`: the target may have moved by the time the fetcher hears of it.
         if (!(await this.#takeRun(peer, response))) return 'next'
         bytes = 2 * Math.max(bytes, bytesIn(response))
