@@ -51,7 +51,7 @@ async function createNews() {
     }
     return { channel, put }
   }
-  return { store, opened }
+  return { store, database, opened }
 }
 
 const ask = { after: 0, wait: false, signal: new AbortController().signal }
@@ -72,6 +72,18 @@ it('gives whole heights in ledger order, each channel if it changed last', async
   expect(second.channels.map(({ channel }) => channel)).toEqual([all[258]!.channel, moved.channel])
   expect(second.height).toBe(9)
   expect(await news.read(bank.publicKey, ask)).toEqual({ height: 9, channels: [] })
+})
+
+it('tells of a step that seems to have the place of the one before, since no proof fixes the index', async () => {
+  const { store, database, opened } = await createNews()
+  const { channel, put } = opened()
+  await put({ height: 5, index: 1 })
+  const before = store.file(channel)!
+  const closing = { ...before, status: { ...before.status!, state: 'closing' as const } }
+  await database.write(store.putFile(closing, before), { sync: true })
+  const states: string[] = []
+  for await (const { state } of store.news(vendor.publicKey, 0, 5)) states.push(state)
+  expect(states).toEqual(['closing'])
 })
 
 it('tells nothing before everything in front of it is known, and wakes for that only whom it concerns', async () => {

@@ -62,7 +62,8 @@ const newsKey = (party: Uint8Array, { height, index }: Place, channel: Digest): 
 /** A channel's entry in the party's news moves whenever the channel changes. */
 function newsOf({ channel, terms, status, place }: ChannelFile, before: ChannelFile | undefined): WriteOp[] {
   const isMoved = before?.place?.height !== place?.height || before?.place?.index !== place?.index
-  if (!isMoved) return []
+  // no proof fixes the index, so a validator can give two steps of one block the same place
+  if (!isMoved && before?.status?.state === status?.state) return []
   return [terms.client, terms.vendor].flatMap((party): WriteOp[] => [
     ...(before?.place ? [drop(newsKey(party, before.place, channel))] : []),
     ...(place && status
