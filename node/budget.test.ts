@@ -102,7 +102,7 @@ it.each([
     const ports = { write: vi.fn(), forget: vi.fn(), push: vi.fn(), blocks: vi.fn(), failed: vi.fn() }
     const { bytes, digest } = ledger.publication(1)
     executor.execute(createBlock(home.tip.block.header, [digest]))
-    new Admission({ ...home, executor, mempool, now: Date.now, ...ports })[way](bytes)
+    new Admission({ ...home, executor, mempool, now: Date.now, leads: () => true, ...ports })[way](bytes)
     expect(ports.write.mock.calls[0]![0][0]).toMatchObject({ value: bytes, isLasting })
   },
 )

@@ -49,6 +49,8 @@ export interface AdmissionPorts {
   /** Writes at once, between two turns of the loop. */
   forget(operations: readonly WriteOp[]): Promise<void>
   push(...inputs: readonly Input[]): void
+  /** Returns whether this node leads the current view. */
+  leads(): boolean
   /** Blocks above the final one that may still become final, and need their records here. */
   blocks(): Iterable<Block>
   /** Something went wrong here, not caused by a sender. */
@@ -66,7 +68,9 @@ export class Admission {
   readonly #ports: AdmissionPorts
   /** Checks signatures inside records ahead of the vote, using at most a quarter of this node's time. */
   readonly #checks = new FairQueue(4, 3)
-  readonly #releases = new Set<NodeJS.Timeout>()
+  readonly #timers = new Set<NodeJS.Timeout>()
+  /** Withheld records that are work as soon as this node leads. */
+  readonly #proposable = new Set<SignedRecord>()
   readonly #check = createSignatureCheck()
   #reconsidered = { since: 0, digests: new Set<Digest>() }
 
@@ -198,15 +202,34 @@ export class Admission {
 
   /**
    * Makes a withheld record work after a delay, because other validators check the same signatures and may take
-   * longer.
+   * longer. A node that does not lead waits twice: its view timer must not run while a slower leader has nothing to
+   * propose.
    */
   #releaseIn(ms: number, signed: SignedRecord): void {
+    this.#after(ms, () => {
+      this.#proposable.add(signed)
+      if (this.#ports.leads()) this.#release(signed)
+      else this.#after(ms, () => this.#release(signed))
+    })
+  }
+
+  /** Call this when this node enters a view that it leads. */
+  lead(): void {
+    for (const signed of this.#proposable) this.#release(signed)
+  }
+
+  #release(signed: SignedRecord): void {
+    if (!this.#proposable.delete(signed)) return
+    this.#ports.mempool.release(signed.digest)
+    this.#tellWork(signed)
+  }
+
+  #after(ms: number, task: () => void): void {
     const timer = setTimeout(() => {
-      this.#releases.delete(timer)
-      this.#ports.mempool.release(signed.digest)
-      this.#tellWork(signed)
+      this.#timers.delete(timer)
+      task()
     }, ms)
-    this.#releases.add(timer)
+    this.#timers.add(timer)
   }
 
   /** Returns the members whose records wait longer than others' or are refused, with the reasons. */
@@ -227,7 +250,7 @@ export class Admission {
 
   stop(): void {
     this.#checks.stop()
-    for (const timer of this.#releases) clearTimeout(timer)
+    for (const timer of this.#timers) clearTimeout(timer)
   }
 
   /** Restores what was pending when the node last stopped, before anything else arrives. Throws `store_corrupt`. */

@@ -1,8 +1,9 @@
-// What a replica tells other validators while it writes.
-import { afterEach, expect, it, vi } from 'vitest'
+// What a replica tells other validators while it writes, and when a record with checked signatures becomes work.
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { Message } from '../../consensus/types.ts'
 import { createBlock, signProposal, signVote } from '../../proto/chain.ts'
-import { keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
+import { zeroDigest } from '../../proto/hash.ts'
+import { certify, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
 import { TestLedger } from '../testing/ledger.ts'
 import { until } from '../testing/p2p.ts'
 import { Replica } from './replica.ts'
@@ -92,4 +93,51 @@ it('drops at its next start the mark of a record that came again while it became
   await (await start(again)).stop()
   expect(await again.home.chain.pendingRecords()).toEqual([])
   expect(again.home.chain.recordBytes(record.digest)).toBeDefined()
+})
+
+describe('a record whose signatures took 100 ms to check', () => {
+  afterEach(() => void vi.useRealTimers())
+
+  /** Returns v0 at the end of the checks, in a view that v1 leads. */
+  async function checked() {
+    const ledger = await TestLedger.open(await testGenesis())
+    const replica = await start(ledger)
+    const { bytes, digest } = ledger.publication(1)
+    const { final } = replica.executor
+    vi.spyOn(final, 'costOfArrival').mockReturnValue({ checks: 2, open: [ignore, ignore] })
+    vi.spyOn(final, 'costOf').mockReturnValueOnce({ checks: 2, open: [() => void vi.advanceTimersByTime(100)] })
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+    replica.admission.take(bytes)
+    await new Promise(setImmediate)
+    const isWorkAfter = (ms: number): boolean => {
+      vi.advanceTimersByTime(ms)
+      return replica.mempool.isReady(digest)
+    }
+    const lead = async (): Promise<void> => {
+      const ballot = { kind: 'nullify', view: 3, digest: zeroDigest, outcome: zeroDigest } as const
+      const certificate = certify(ledger.home.network, ballot, [1, 2, 3])
+      replica.receive(1, { type: 'certificate', certificate })
+      while (replica.core.view < 4) await new Promise(setImmediate)
+      await new Promise(setImmediate)
+    }
+    return { isWorkAfter, lead }
+  }
+
+  it('is work for the leader 100 ms later', async () => {
+    const { isWorkAfter, lead } = await checked()
+    await lead()
+    expect([isWorkAfter(99), isWorkAfter(1)]).toEqual([false, true])
+  })
+
+  it('is work for the others 200 ms later', async () => {
+    const { isWorkAfter } = await checked()
+    expect([isWorkAfter(199), isWorkAfter(1)]).toEqual([false, true])
+  })
+
+  it('is work at once for whoever comes to lead in between', async () => {
+    const { isWorkAfter, lead } = await checked()
+    expect(isWorkAfter(150)).toBe(false)
+    await lead()
+    expect(isWorkAfter(0)).toBe(true)
+  })
 })

@@ -148,7 +148,7 @@ export class Replica {
   }
 
   #createAdmission(): Admission {
-    const { home, failed } = this.#options
+    const { home, genesis, self, failed } = this.#options
     return new Admission({
       network: home.network,
       executor: this.executor,
@@ -157,6 +157,7 @@ export class Replica {
       now: Date.now,
       write: operations => this.#loop.writeLater(operations),
       forget: operations => home.database.write(operations, { sync: true }),
+      leads: () => leaderOf(this.core.view, genesis.validators.length) === self,
       // A proposal for a later view may name anything, and would keep what any number of lost blocks brought.
       blocks: () =>
         [...this.core.blocks.values()]
@@ -301,6 +302,7 @@ export class Replica {
 
   #observeOwnView(event: CoreEvent): void {
     const { genesis, self } = this.#options
+    if (event.type === 'entered' && event.leader === self) this.admission.lead()
     if (event.type !== 'timedOut' && event.type !== 'notarized' && event.type !== 'rejected') return
     if (leaderOf(event.view, genesis.validators.length) !== self) return
     if (event.type === 'rejected') this.#proposer.ownProposalRefused()
