@@ -90,17 +90,20 @@ export class Mempool {
   toAnnounce(most: number): Digest[] {
     const all = [...this.#held.keys()].filter(digest => !this.#proposedOnly.has(digest))
     if (all.length <= most) return all
-    const chosen = new Set<Digest>()
-    for (const digest of this.#ready) {
-      if (chosen.size >= most / 2) break
-      chosen.add(digest)
-    }
+    const chosen = new Set(this.oldestWork(most / 2))
     const from = this.#announced % all.length
     for (let i = 0; i < all.length && chosen.size < most; i++) {
       chosen.add(all[(from + i) % all.length]!)
       this.#announced = from + i + 1
     }
     return [...chosen]
+  }
+
+  /** Returns the records that have been work for the longest time. */
+  oldestWork(most: number): Digest[] {
+    const work: Digest[] = []
+    for (const digest of this.#ready) if (work.push(digest) >= most) break
+    return work
   }
 
   /** Returns whether its client recently had no room for the record, so that it need not be fetched again. */

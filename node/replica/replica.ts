@@ -108,6 +108,7 @@ export class Replica {
     this.admission = this.#createAdmission()
     this.announcements = new Announcements({
       mempool,
+      timeoutMs: genesis.timing.timeoutMs,
       publish: (topic, bytes) => peers.publish(topic, bytes),
       announce: (digests, to) => peers.announce(digests, to),
     })
@@ -167,6 +168,7 @@ export class Replica {
       push: (...inputs) => {
         this.#loop.push(...inputs)
         this.announcements.pending()
+        if (inputs.some(({ type }) => type === 'work')) this.announcements.work()
       },
     })
   }

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { signRecord } from '../../proto/records.ts'
@@ -21,6 +21,7 @@ function setUp() {
   const told: [ms: number, digests: readonly Digest[]][] = []
   const announcements = new Announcements({
     mempool,
+    timeoutMs: 1_000,
     publish: () => {},
     announce: digests => told.push([Date.now() - startedAt, digests]),
   })
@@ -36,7 +37,13 @@ function setUp() {
     mempool.remove(records.map(({ digest }) => digest))
     announcements.progress(records)
   }
-  return { announcements, told, arrive, decide }
+  const arriveAsWork = (): { digest: Digest } => {
+    const signed = arrive()
+    mempool.markReady(signed.digest)
+    announcements.work()
+    return signed
+  }
+  return { announcements, told, arrive, arriveAsWork, decide }
 }
 
 it('tell at once of a record that stays undecided, and again with longer pauses', () => {
@@ -58,10 +65,10 @@ it('are not about records that have only just come', () => {
 })
 
 it('end when the validator stops, though records still arrive', () => {
-  const { announcements, arrive } = setUp()
-  arrive()
+  const { announcements, arriveAsWork } = setUp()
+  arriveAsWork()
   announcements.stop()
-  arrive()
+  arriveAsWork()
   expect(vi.getTimerCount()).toBe(0)
 })
 
@@ -83,4 +90,40 @@ it('wait as long as records take to become final, whatever else stays undecided,
   const lost = arrive()
   vi.advanceTimersByTime(200)
   expect(told.flatMap(([, digests]) => digests)).toEqual(expect.arrayContaining([stuck.digest, lost.digest]))
+})
+
+describe('after a record that waits for ever has made the pauses long', () => {
+  function slowed() {
+    const { told, arrive, ...rest } = setUp()
+    arrive()
+    vi.advanceTimersByTime(3_200)
+    const toldOf = ({ digest }: { digest: Digest }): number[] =>
+      told.flatMap(([ms, digests]) => (digests.includes(digest) ? [ms - 3_200] : []))
+    return { ...rest, toldOf }
+  }
+
+  it('tell of work within half a view, and then leave it to the pauses', () => {
+    const { arriveAsWork, toldOf } = slowed()
+    const first = arriveAsWork()
+    vi.advanceTimersByTime(1)
+    const second = arriveAsWork()
+    vi.advanceTimersByTime(1_500)
+    expect([toldOf(first)[0], toldOf(second)]).toEqual([250, [500]])
+  })
+
+  it('tell only of the oldest work', () => {
+    const { arriveAsWork, toldOf } = slowed()
+    const records = Array.from({ length: 20 }, arriveAsWork)
+    vi.advanceTimersByTime(1_500)
+    expect(records.filter(record => toldOf(record).length > 0)).toEqual(records.slice(0, 16))
+  })
+
+  it('tell of work only once nothing else becomes final', () => {
+    const { arriveAsWork, decide, toldOf } = slowed()
+    const [other, left] = [arriveAsWork(), arriveAsWork()]
+    vi.advanceTimersByTime(200)
+    decide(other)
+    vi.advanceTimersByTime(1_000)
+    expect(toldOf(left)).toEqual([450])
+  })
 })

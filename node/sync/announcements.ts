@@ -10,6 +10,8 @@ export const topics = { publications: 'publications', blocks: 'blocks' } as cons
 
 export interface AnnouncementPorts {
   readonly mempool: Mempool
+  /** The shortest timeout of a view, in milliseconds. */
+  readonly timeoutMs: number
   publish(topic: string, bytes: Uint8Array): void
   /** Announces digests of pending records to one validator, or to all. */
   announce(digests: readonly Digest[], to?: number): void
@@ -17,6 +19,8 @@ export interface AnnouncementPorts {
 
 const pauseMsLeast = 50
 const pauseMsMost = 2_000
+/** A leader needs only some work. Under load everybody has the oldest records, and would fetch newer ones a second time. */
+const stalledMost = 16
 
 export class Announcements {
   readonly #ports: AnnouncementPorts
@@ -32,6 +36,9 @@ export class Announcements {
   /** What was pending when the timer was set. */
   #waiting: readonly Digest[] = []
   #announced: ReadonlySet<Digest> = new Set()
+  /** Runs out if there is work and nothing becomes final. */
+  #stall: NodeJS.Timeout | undefined
+  #hasNewWork = false
 
   constructor(ports: AnnouncementPorts) {
     this.#ports = ports
@@ -58,6 +65,23 @@ export class Announcements {
   }
 
   /**
+   * Call this when records became work. If the leader lacks them, the view times out, so they cannot wait for the pauses
+   * above, which any client can make long. Announces the oldest, within half a timeout in which nothing becomes final.
+   */
+  work(): void {
+    const { mempool, timeoutMs } = this.#ports
+    this.#hasNewWork = this.#stall !== undefined
+    if (this.#stall || this.#isStopped) return
+    const work = mempool.oldestWork(stalledMost)
+    if (work.length === 0) return
+    this.#stall = setTimeout(() => {
+      this.#stall = undefined
+      this.#announce(work.filter(digest => mempool.isReady(digest)))
+      if (this.#hasNewWork) this.work()
+    }, timeoutMs / 4)
+  }
+
+  /**
    * Call this when records became final. If most of them had been announced, that was too early: others fetched what
    * was already on its way to them.
    */
@@ -66,6 +90,9 @@ export class Announcements {
     if (announced * 2 > records.length) this.#patienceMs = Math.min(this.#patienceMs * 2, pauseMsMost)
     else if (announced === 0) this.#patienceMs = Math.max(this.#patienceMs / 2, pauseMsLeast)
     this.#pauseMs = this.#patienceMs
+    clearTimeout(this.#stall)
+    this.#stall = undefined
+    this.work()
   }
 
   #announce(digests: readonly Digest[], to?: number): void {
@@ -80,6 +107,7 @@ export class Announcements {
   /** Stops the timer. Records that still arrive while the validator stops must not start it again. */
   stop(): void {
     this.#isStopped = true
-    if (this.#timer) clearTimeout(this.#timer)
+    clearTimeout(this.#timer)
+    clearTimeout(this.#stall)
   }
 }
