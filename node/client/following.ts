@@ -31,7 +31,7 @@ export class Following implements Request {
   readonly #reportedUpTo = new Map<ValidatorLink, number>()
   readonly #held = new Map<string, Kept>()
   readonly #keptBytes = new Map<ValidatorLink, number>()
-  /** Height of each validator's last answer. None is stopped within a block. */
+  /** Height of each validator's last answer that counted. None is stopped within a block. */
   readonly #sending = new Map<ValidatorLink, number>()
   readonly #stopped = new Set<ValidatorLink>()
   #isForAll = false
@@ -75,8 +75,9 @@ export class Following implements Request {
     const isFull = (this.#keptBytes.get(from) ?? 0) > clientSettings.followedBytes
     // Not in the first block, or a liar could have following start anew for ever without any progress.
     if (isFull && height > this.#fromHeight && height !== this.#sending.get(from)) this.#stop(from)
+    if (this.#stopped.has(from)) return
     this.#sending.set(from, height)
-    if (this.#stopped.has(from) || this.#held.has(digest)) return
+    if (this.#held.has(digest)) return
     this.#held.set(digest, { answer, from })
     this.#count({ answer, from }, 1)
   }
