@@ -125,6 +125,8 @@ export class MemberBook {
       const fresh = decided
         .map(({ bytes, answer }) => ({ signed: readRecord(bytes), answer }))
         .filter(({ signed: { record } }) => record.number > this.#heads[record.kind].number)
+        // a validator can shuffle those of one block
+        .sort((a, b) => a.signed.record.number - b.signed.record.number)
       if (fresh.length > 0 || height - this.#writtenHeight >= heightStep) {
         const rows = fresh.map(({ signed: { record, bytes }, answer }) =>
           put(rowKey(record.kind, record.number), encodeRow({ bytes, answer })),

@@ -204,6 +204,14 @@ describe('members', () => {
 })
 
 describe('records that are passed on', () => {
+  it('are complete although a validator gave those of a block in the wrong order', async () => {
+    const { book } = await open()
+    const first = signRecord(revocation(user), keyOf('authority'))
+    const second = signRecord(revocation(other, 2, first.digest), keyOf('authority'))
+    await book.take([second, first].map(({ bytes }) => ({ bytes, answer: undefined })))
+    expect(book.after('revocation', 0)?.records).toEqual([first.bytes, second.bytes])
+  })
+
   it('hold by genesis alone, and only without gaps and up to one that the ledger accepted', async () => {
     const first = await decide(revocation(user))
     const second = await decide(revocation(other, 2, first.digest))

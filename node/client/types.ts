@@ -21,7 +21,7 @@ export interface VerifiedAnswer {
 export interface FollowedBatch {
   /** Everything up to here was delivered in this batch and earlier ones. */
   readonly height: number
-  /** In ledger order; may be empty. */
+  /** By height; may be empty. No proof fixes the order within a block, so a validator can change it. */
   readonly answers: readonly VerifiedAnswer[]
 }
 
