@@ -393,6 +393,22 @@ describe('money', () => {
     expect(counted.mock.calls.filter(([, amount]) => amount < 0n)).toEqual([['bank', -2n]])
   })
 
+  it('is redeemed in parts that a bank takes, however long the backlog is', async () => {
+    await started()
+    const auditor = await open({ withholding: 10_000 })
+    const { outbox, queues } = auditor
+    const redeem = vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('rate_limited', 'later'))
+    const user = await world.user(1)
+    await world.buy(auditor, user, user.tokens)
+    await queues.flush()
+    await outbox.settled()
+    const [redemption] = outbox.openRedemptions()
+    for (let more = 0; more < 1_025; more++) outbox.addRedemption(outbox.next('redemption'), redemption!)
+    await outbox.settled()
+    // too many are refused before they get here, and then come one by one
+    expect(Math.max(...redeem.mock.calls.map(([answers]) => answers.length))).toBeGreaterThan(1)
+  })
+
   it('waits for a bank that does not answer', async () => {
     await started()
     const auditor = await open({ withholding: 10_000 })
