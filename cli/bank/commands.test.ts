@@ -4,16 +4,18 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork } from '../../node/testing/client.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { createProgram } from '../main.ts'
 import { groupFromJson } from '../shared/payment.ts'
 import { decideBlock, identify } from '../testing/bank.ts'
 import { payWith, userKey, writeHome } from '../testing/homes.ts'
 import { mupib } from '../testing/programs.ts'
 import { certificateOf } from './arguments.ts'
+import * as lazy from './lazy.ts'
 
 const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
 
@@ -84,3 +86,18 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     await net.close()
   }
 }, 120_000)
+
+it('bank issue names each order itself, so that the service knows it when it is sent again', async () => {
+  const issue = vi.fn().mockRejectedValue(new Error('no answer'))
+  const bank = vi.spyOn(lazy, 'withBank').mockImplementation((_, work) => work({ issue } as never))
+  onTestFinished(() => bank.mockRestore())
+  const args = ['bank', 'issue', 'ab'.repeat(32), '--count', '1']
+  for (const more of [[], [], ['--order', 'chosen']]) {
+    const commands = await createProgram('bank')
+    await expect(commands.parseAsync([...args, ...more], { from: 'user' })).rejects.toThrow('no answer')
+  }
+  const orders = issue.mock.calls.map(([{ order }]) => order)
+  const drawn = expect.stringMatching(/^[0-9a-f]{32}$/)
+  expect(orders).toEqual([drawn, drawn, 'chosen'])
+  expect(orders[0]).not.toBe(orders[1])
+})
