@@ -14,7 +14,7 @@ interface Options {
 }
 
 /** Returns the validators with these addresses, or those in a directory. Throws `unreachable`, `bad_config`. */
-async function validatorsOf(dir: string, nodes: readonly string[]): Promise<WatchedValidator[]> {
+export async function validatorsOf(dir: string, nodes: readonly string[]): Promise<WatchedValidator[]> {
   const { askValidator, validatorFolders } = await import('../node/status.ts')
   if (nodes.length === 0) {
     const { readRunFile } = await import('../shared/run-file.ts')
@@ -27,8 +27,12 @@ async function validatorsOf(dir: string, nodes: readonly string[]): Promise<Watc
     }),
   )
   // names are the validators' own word, and the page looks them up by name
-  const isUnique = (name: string): boolean => asked.filter(other => other.name === name).length === 1
-  return asked.map(({ name, http }, at) => ({ name: isUnique(name) ? name : `${name}-${at + 1}`, http: () => http }))
+  const claimed = asked.map(({ name }) => name)
+  return asked.map(({ name, http }, at) => {
+    const isShared = claimed.indexOf(name) !== claimed.lastIndexOf(name)
+    while (isShared && claimed.includes(name)) name += `-${at + 1}`
+    return { name, http: () => http }
+  })
 }
 
 /** Adds `console`. */
