@@ -36,3 +36,15 @@ test.each([
     expect(given.join('')).toBe(expected)
   }),
 )
+
+test.each([1, 17, 100, 500])('the last %d lines are given whole, however long they are', count =>
+  inScratch('logs', async dir => {
+    const actor = clientActor({ dir }, 'anna')
+    const lines = Array.from({ length: 200 }, (_, number) => `line ${number}`.padEnd(1_000, '.'))
+    fs.mkdirSync(actor.folder, { recursive: true })
+    fs.writeFileSync(actor.logFile, `${lines.join('\n')}\n`)
+    const given: string[] = []
+    await readLogs([actor], count, ({ text }) => given.push(text))
+    expect(given).toEqual(lines.slice(-count))
+  }),
+)

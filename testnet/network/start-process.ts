@@ -51,14 +51,14 @@ export function lastLogLines(actor: Actor, count: number, fromByte = 0): string[
   }
   try {
     const { size } = fs.fstatSync(handle)
-    const start = Math.max(fromByte, size - logTailBytes)
-    const buffer = Buffer.alloc(Math.max(0, size - start))
-    fs.readSync(handle, buffer, 0, buffer.length, start)
-    return buffer
-      .toString('utf8')
-      .split('\n')
-      .filter(line => line !== '')
-      .slice(-count)
+    for (let bytes = logTailBytes; ; bytes *= 2) {
+      const start = Math.max(fromByte, size - bytes)
+      const buffer = Buffer.alloc(Math.max(0, size - start))
+      fs.readSync(handle, buffer, 0, buffer.length, start)
+      const lines = buffer.toString('utf8').split('\n').filter(Boolean)
+      // one more than wanted, because the first may be cut off
+      if (lines.length > count || start === fromByte) return lines.slice(-count)
+    }
   } finally {
     fs.closeSync(handle)
   }
