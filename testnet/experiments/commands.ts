@@ -10,7 +10,7 @@ import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { allReport } from './all.ts'
-import { inFolder } from './folder.ts'
+import { inFolder, workFolders } from './folder.ts'
 import { type Experiment, findExperiment, portableText, shippedExperiments } from './library.ts'
 import type { Measures, RunResult } from './measures.ts'
 import { type Problem, parseManifest, problemText } from './parse.ts'
@@ -81,7 +81,7 @@ async function runSeries(experiment: Experiment, options: RunOptions, output: Ou
     `${experiment.manifest.name}-${engine}-${what}`,
     async folder => {
       const folderOf = (trial: Trial): string =>
-        path.join(folder, 'runs', valueFolder(trial.value ?? ''), String(trial.seed))
+        path.join(folder, workFolders.kept, valueFolder(trial.value ?? ''), String(trial.seed))
       const keepIn = options.keep && trials.map(folderOf)
       const results = await runMany(trials, { folder, endsAtFailure: !sweep, keepIn }, output, signal)
       const report = sweep

@@ -30,7 +30,10 @@ export function createFolder(asked: string | undefined, name: string): string {
   }
 }
 
-/** Does work in a folder of its own. Where it is interrupted, all that it left goes with it. */
+/** What is written while runs last: by one run, and by many with `--keep`. Their files follow when they are over. */
+export const workFolders = { run: 'run', kept: 'runs' } as const
+
+/** Does work in a folder of its own. If it is interrupted, removes what it wrote, and keeps what others put beside that. */
 export async function inFolder<T>(
   asked: string | undefined,
   name: string,
@@ -42,7 +45,7 @@ export async function inFolder<T>(
     return await work(folder)
   } catch (error) {
     if (error instanceof MupibError && error.code === 'stopped') {
-      for (const inner of readdirSync(folder)) rmSync(path.join(folder, inner), { recursive: true, force: true })
+      for (const inner of Object.values(workFolders)) rmSync(path.join(folder, inner), { recursive: true, force: true })
       if (!isFound) removeIfEmpty(folder)
       if (asked === undefined) removeIfEmpty(defaultParent)
     }

@@ -6,7 +6,7 @@ import * as path from 'node:path'
 import { removeIfEmpty } from '../../cli/shared/files.ts'
 import { withAdversaries } from './adversaries.ts'
 import type { Engine, EngineOptions } from './engine.ts'
-import { type RunRecord, writeRun } from './folder.ts'
+import { type RunRecord, workFolders, writeRun } from './folder.ts'
 import { formatManifest } from './format.ts'
 import { parseManifest } from './parse.ts'
 import { buildReport } from './report/build.ts'
@@ -41,7 +41,7 @@ export async function runTrial(trial: Trial, { isRepeated, ...options }: RunTria
 
 /** Runs a trial and leaves everything of it in the folder. */
 export async function runInto(trial: Trial, { folder, ...options }: RunTrialOptions): Promise<ExperimentReport> {
-  const own = path.join(folder, 'run')
+  const own = path.join(folder, workFolders.run)
   mkdirSync(own, { recursive: true })
   const record = await runTrial(trial, { ...options, folder: own })
   removeIfEmpty(own)

@@ -1,0 +1,23 @@
+// What an interrupted run leaves in its folder.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { expect, test } from 'vitest'
+import { MupibError } from '../../proto/errors.ts'
+import { inScratch } from '../shared/scratch.ts'
+import { inFolder } from './folder.ts'
+
+test.each([
+  [[], undefined],
+  [['notes.txt'], ['notes.txt']],
+])('an interrupted run removes what it wrote, and keeps %j of its user', (added, left) =>
+  inScratch('folder', async dir => {
+    const out = path.join(dir, 'out')
+    const running = inFolder(out, '', async folder => {
+      for (const own of ['run/logs', 'runs/1']) fs.mkdirSync(path.join(folder, own), { recursive: true })
+      for (const name of added) fs.writeFileSync(path.join(folder, name), '')
+      throw new MupibError('stopped', 'interrupted')
+    })
+    await expect(running).rejects.toThrow('interrupted')
+    expect(fs.existsSync(out) ? fs.readdirSync(out) : undefined).toEqual(left)
+  }),
+)
