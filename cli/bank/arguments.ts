@@ -6,7 +6,7 @@ import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isName } from '../../proto/records.ts'
 import { partyConfigFile, readOwnCertificate } from '../shared/actor-home.ts'
-import { besideFile, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
+import { besideFile, parseJsonFile, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
 import { parseSerial } from '../shared/serial.ts'
 
 /** Folders with parties that have an account; auditors are at the top of the network's folder. */
@@ -88,11 +88,7 @@ const lines = (text: string): string[] =>
     .filter(line => line !== '')
 
 function jsonAnswers(text: string, file: string): string[] {
-  try {
-    const value = JSON.parse(text) as { answers?: unknown } | unknown[]
-    const list = Array.isArray(value) ? value : value.answers
-    return Array.isArray(list) ? list.map(String) : []
-  } catch (cause) {
-    throw new MupibError('bad_input', `${file} is not JSON`, { cause })
-  }
+  const value = parseJsonFile(Buffer.from(text), file, 'bad_input') as { answers?: unknown } | unknown[]
+  const list = Array.isArray(value) ? value : value.answers
+  return Array.isArray(list) ? list.map(String) : []
 }

@@ -61,12 +61,17 @@ export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?
 
 /** Largest JSON file that is read, such as genesis, config or blocks. */
 const jsonBytesMax = 16 * 1024 * 1024
+/** Most elements and fields in a file of any size: enough for the largest backup, and at worst about 1 GB in memory. */
+const jsonValuesMax = 2 ** 24
 
-/** Reads and parses a JSON file, which may come from anybody. If it is not JSON, throws the given code with the position. */
-export function readJson(file: string, code: ErrorCode, hint?: string): unknown {
-  const bytes = readBytes(file, code, jsonBytesMax, hint)
+/** Reads and parses a JSON file of the usual size. Throws as `readBytes` and `parseJsonFile` do. */
+export const readJson = (file: string, code: ErrorCode, hint?: string): unknown =>
+  parseJsonFile(readBytes(file, code, jsonBytesMax, hint), file, code)
+
+/** Parses a file's bytes, which may come from anybody. If they are not JSON, throws the given code with the position. */
+export function parseJsonFile(bytes: Uint8Array, file: string, code: ErrorCode): unknown {
   try {
-    return parseBounded(bytes, bytes.length)
+    return parseBounded(bytes, jsonValuesMax)
   } catch (error) {
     const fault = error instanceof MupibError ? 'cannot be read' : 'is not JSON'
     throw new MupibError(code, `${file} ${fault}: ${(error as Error).message}`)

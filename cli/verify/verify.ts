@@ -4,7 +4,7 @@ import { readGenesis } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { proofFormat } from '../../proto/proof.ts'
 import { evidenceChars, evidenceFormat } from '../evidence/evidence-file.ts'
-import { readBytes } from '../shared/files.ts'
+import { parseJsonFile, readBytes } from '../shared/files.ts'
 import { verifyEvidenceFile } from './evidence-file.ts'
 import type { FileCheck, Verified } from './format.ts'
 import { verifyProofFile } from './proof-file.ts'
@@ -21,20 +21,12 @@ const checks: ReadonlyMap<unknown, FileCheck> = new Map<string, FileCheck>([
 /** Bytes of the largest file of any format. */
 const fileBytesMax: number = Math.max(evidenceChars, trustFileChars)
 
-function formatOf(text: string, file: string): unknown {
-  try {
-    return (JSON.parse(text) as { format?: unknown } | null)?.format
-  } catch (cause) {
-    throw new MupibError('bad_input', `${file} is no JSON document`, { cause })
-  }
-}
-
 /** Verifies a file against a genesis file. Throws `bad_proof`, `bad_genesis`, `bad_input`. */
 export function verifyFile(file: string, genesisFile: string): Verified {
   const genesis = readGenesis(genesisFile)
-  const text = Buffer.from(readBytes(file, 'bad_input', fileBytesMax)).toString('utf8')
-  const check = checks.get(formatOf(text, file))
-  if (check) return check(text, file, genesis)
+  const bytes = readBytes(file, 'bad_input', fileBytesMax)
+  const check = checks.get((parseJsonFile(bytes, file, 'bad_input') as { format?: unknown } | null)?.format)
+  if (check) return check(Buffer.from(bytes).toString('utf8'), file, genesis)
   throw new MupibError('bad_input', `${file} is of no format that can be verified`, {
     field: 'format',
     hint: `these can: ${[...checks.keys()].join(', ')}`,

@@ -11,7 +11,7 @@ import { genesisHash } from '../../proto/genesis.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { isName } from '../../proto/records.ts'
 import { toMupibError } from '../shared/errors.ts'
-import { readBytes, statOf, writeAtomic } from '../shared/files.ts'
+import { parseJsonFile, readBytes, statOf, writeAtomic } from '../shared/files.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
 import { isOpenEntry } from './entries.ts'
@@ -121,15 +121,6 @@ export async function backUp(
 /** Largest backup that is read: some millions of tokens. */
 const backupBytesMax = 512 * 1024 * 1024
 
-function readBackupFile(file: string): unknown {
-  const text = Buffer.from(readBytes(file, 'bad_input', backupBytesMax)).toString('utf8')
-  try {
-    return JSON.parse(text)
-  } catch (error) {
-    throw new MupibError('bad_input', `${file} is not JSON: ${(error as Error).message}`)
-  }
-}
-
 /** Creates a wallet from a backup in a new folder. Throws `bad_input`, `wrong_network`, `bad_certificate`. */
 export async function restoreWallet(
   file: string,
@@ -139,7 +130,8 @@ export async function restoreWallet(
 ): Promise<Record<string, unknown>> {
   const genesisFile = join(network, 'genesis.json')
   const genesis = readGenesis(genesisFile)
-  const backup = readBackup(readBackupFile(file), passphraseOf(passphraseFile))
+  const content = parseJsonFile(readBytes(file, 'bad_input', backupBytesMax), file, 'bad_input')
+  const backup = readBackup(content, passphraseOf(passphraseFile))
   if (backup.network !== genesisHash(genesis))
     throw new MupibError('wrong_network', `${file} is a wallet of another network than ${genesisFile}`)
   const { certificate, seed, settings, name, tokens, entries } = backup
