@@ -1,6 +1,8 @@
 // The commands `auditor trust` and `auditor risk`: how far users are trusted, and what that costs.
 import { writeFileSync } from 'node:fs'
+import { MupibError } from '../../proto/errors.ts'
 import { type Column, type Json, pairs, short, table, toJson } from '../shared/output.ts'
+import { newFile } from '../shared/output-paths.ts'
 import type { Command } from '../shared/program.ts'
 import { withAuditor } from './lazy.ts'
 
@@ -67,13 +69,14 @@ export function addTrust(auditor: Command): void {
     .command('trust [user]')
     .description('γ, trust and W of one user with the history, or of all')
     .option('--explain', 'each step with the proof of the verdict that it follows from')
-    .option('--out <file>', 'write the history as a file that "mupib verify" checks')
+    .option('--out <file>', 'write the history as a new file that "mupib verify" checks', newFile)
     .examples(
       'mupib auditor trust',
       'mupib auditor trust alice --explain',
       'mupib auditor trust alice --out trust.json && mupib verify trust.json --genesis .mupib/genesis.json',
     )
     .does(async (output, user: string | undefined, options: { explain?: boolean; out?: string }) => {
+      if (user === undefined && options.out !== undefined) throw new MupibError('usage', '--out needs a user')
       await withAuditor(output, async operations => {
         if (user === undefined) return output.result(await operations.trust(), trustTable)
         const trust = await operations.trustOf(user)

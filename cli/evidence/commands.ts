@@ -1,6 +1,7 @@
 // The commands `evidence …`: proofs of misconduct as portable files.
 import { join } from 'node:path'
 import { pairs, short, table, toJson } from '../shared/output.ts'
+import { newFile } from '../shared/output-paths.ts'
 import type { Command } from '../shared/program.ts'
 import type { EvidenceItem } from './evidence.ts'
 import type { Inputs } from './make.ts'
@@ -68,7 +69,7 @@ function addMake(evidence: Command, genesis: readonly [string, string]): void {
     .description(
       'make a piece of what you have: double_selling, broken_authorization, forgery; of a channel conflicting_payments, bad_lock, contested_close',
     )
-    .requiredOption('--out <file>', 'where the evidence goes')
+    .requiredOption('--out <file>', 'a new file for the evidence', newFile)
     .option('--proof <file>', 'a proof, as "mupib auditor proof" writes it')
     .option('--authorization <file>', 'an authorization {content, signature}, or a sale or wallet entries that hold it')
     .option('--other-authorization <file>', 'an authorization that contradicts it')

@@ -1,5 +1,5 @@
 // Checks the places that a command is to write to before its work begins, so that a mistyped path costs no results.
-// Both checks return the path, and so serve as parsers of options. They create nothing.
+// Those that return the path serve as parsers of options. They create nothing.
 import { accessSync, constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
@@ -14,6 +14,12 @@ export function outputFile(file: string): string {
   if (!statOf(folder)?.isDirectory())
     throw new MupibError('usage', `there is no folder ${folder}`, { hint: 'create it, or name another file' })
   checkWritable(found ? file : folder)
+  return file
+}
+
+/** Does the same and refuses a file that exists, since a mistyped path may name a key. Throws `usage`, `permission`. */
+export function newFile(file: string): string {
+  if (statOf(outputFile(file))) throw new MupibError('usage', `${file} is there already`, { hint: 'name another file' })
   return file
 }
 

@@ -1,8 +1,10 @@
 // The commands `user …`. The wallet does the work.
+
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { exitCodeOf, exitCodes } from '../shared/errors.ts'
 import { type Output, pairs, short, table } from '../shared/output.ts'
+import { newFile } from '../shared/output-paths.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import type { Entry } from './entries.ts'
 import type { Purchase } from './payments.ts'
@@ -255,7 +257,8 @@ function addReading(user: Command): void {
 
 function addBackup(user: Command): void {
   const passphrase = 'a file whose content encrypts the backup'
-  chosen(user.command('backup <file>').description('write key, tokens and open payments into one file'))
+  chosen(user.command('backup').description('write key, tokens and open payments into one file'))
+    .argument('<file>', 'a new file', newFile)
     .option('--passphrase-file <file>', passphrase)
     .examples('mupib user backup alice.json --passphrase-file secret.txt --user alice')
     .does((output, file: string, options: UserOptions & { passphraseFile?: string }) =>
