@@ -1,6 +1,6 @@
 // Checks the places that a command is to write to before its work begins, so that a mistyped path costs no results.
 // Those that return the path serve as parsers of options. They create nothing.
-import { accessSync, constants } from 'node:fs'
+import { accessSync, constants, readdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
 import { statOf } from './files.ts'
@@ -31,6 +31,16 @@ export function outputFolder(folder: string): string {
     throw new MupibError('usage', `"${nearest}" is no folder`, { hint: 'name a folder; it may be a new one' })
   checkWritable(nearest)
   return folder
+}
+
+/** Throws `usage` unless a folder is absent, or holds nothing but the tolerated names. */
+export function checkFree(folder: string, tolerated: readonly string[] = []): void {
+  const found = statOf(folder)
+  if (!found) return
+  const hint = 'name a folder that is new or empty'
+  if (!found.isDirectory()) throw new MupibError('usage', `${folder} is no folder`, { hint })
+  const other = readdirSync(folder).find(name => !tolerated.includes(name))
+  if (other !== undefined) throw new MupibError('usage', `${folder} holds other files, such as ${other}`, { hint })
 }
 
 function checkWritable(path: string): void {

@@ -1,8 +1,9 @@
 // The folder that a run leaves: its report as JSON and as a page, what was seen of it, and the experiment as it was run.
-import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
 import { removeIfEmpty, statOf, writeAtomic } from '../../cli/shared/files.ts'
 import { toJson } from '../../cli/shared/output.ts'
+import { checkFree } from '../../cli/shared/output-paths.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { AdversaryCode } from './adversaries.ts'
 import type { HistoryEvent } from './history.ts'
@@ -16,9 +17,7 @@ export const defaultParent = 'experiments-out'
  */
 export function createFolder(asked: string | undefined, name: string): string {
   if (asked !== undefined) {
-    const found = statOf(asked)
-    if (found && (!found.isDirectory() || readdirSync(asked).length > 0))
-      throw new MupibError('usage', `${asked} is there already`, { hint: 'name a folder that is new or empty' })
+    checkFree(asked)
     mkdirSync(asked, { recursive: true })
     return asked
   }

@@ -3,7 +3,8 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { keepIssued } from '../../cli/authority/users.ts'
 import { toMupibError } from '../../cli/shared/errors.ts'
-import { statOf, syncPath, writeAtomic, writeKeyFile } from '../../cli/shared/files.ts'
+import { syncPath, writeAtomic, writeKeyFile } from '../../cli/shared/files.ts'
+import { checkFree } from '../../cli/shared/output-paths.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createGenesis, defaultLimits, type Genesis, type GenesisTiming, genesisToJson } from '../../proto/genesis.ts'
@@ -308,16 +309,6 @@ const draftName = '.mupib-draft'
 
 /** What a making that was killed leaves in its directory. */
 export const leftByMaking: readonly string[] = [lockName, draftName]
-
-/** Throws `usage` unless a directory is absent, or holds nothing but the tolerated names. */
-export function checkFree(dir: string, tolerated: readonly string[] = []): void {
-  const found = statOf(dir)
-  if (!found) return
-  const hint = 'name a new or empty directory'
-  if (!found.isDirectory()) throw new MupibError('usage', `${dir} is no directory`, { hint })
-  const other = fs.readdirSync(dir).find(name => !tolerated.includes(name))
-  if (other !== undefined) throw new MupibError('usage', `${dir} holds other files, such as ${other}`, { hint })
-}
 
 /**
  * Makes a new network in a directory that is absent, empty, or holds what a killed making left. Throws `usage`,

@@ -4,12 +4,12 @@ import * as path from 'node:path'
 import { defaultPorts, type Host, hostText, type Member, parseHost } from '../../cli/key/member-file.ts'
 import { toMupibError } from '../../cli/shared/errors.ts'
 import { writeAtomic } from '../../cli/shared/files.ts'
+import { checkFree } from '../../cli/shared/output-paths.ts'
 import { makeWhole } from '../../cli/shared/own-folders.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { defaultLimits, type GenesisLimits, genesisToJson } from '../../proto/genesis.ts'
 import {
   actorConfig,
-  checkFree,
   createAuthority,
   genesisOf,
   localTiming,

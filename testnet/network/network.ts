@@ -2,12 +2,13 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
+import { checkFree } from '../../cli/shared/output-paths.ts'
 import type { RunInfo } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { reapAbandoned } from '../shared/scratch.ts'
 import { openAccounts } from './accounts.ts'
 import { startLimitMs, stopNetwork } from './control.ts'
-import { checkFree, createNetwork, leftByMaking, type NetworkOptions, validatorNames } from './create.ts'
+import { createNetwork, leftByMaking, type NetworkOptions, validatorNames } from './create.ts'
 import { lockFolder, lockName, type Unlock, wasLocked } from './folder-lock.ts'
 import {
   type Actor,
