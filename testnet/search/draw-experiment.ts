@@ -81,12 +81,8 @@ export function drawExperiment(seed: number): Manifest {
   const isSwindled = seed % 10 === 6 && !manifest.faults.some(({ action }) => action === 'oldSnapshot')
   const load = { ...manifest.load, swindles: isSwindled ? 0.3 : 0 }
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
-  const twisted = twists.filter(({ isOf }) => isOf(seed))
-  if (seed >= mixedFrom)
-    twisted.push(...new Random(seed).fork(86).shuffle(twists.filter(twist => !twisted.includes(twist))))
-  return twists
-    .filter(twist => twisted.slice(0, 2).includes(twist))
-    .reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), { ...manifest, load, faults })
+  const plain = { ...manifest, load, faults }
+  return twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
 }
 
 /** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
@@ -101,6 +97,14 @@ const twists = [
 
 /** From this seed on, every schedule has two twists. */
 const mixedFrom = 1_000_000
+
+/** Returns the seed's own twist, if it has one, and from `mixedFrom` on drawn ones up to two; in the order of the list. */
+function twistsOf(seed: number): typeof twists {
+  const own = twists.filter(({ isOf }) => isOf(seed))
+  if (seed < mixedFrom) return own
+  const others = new Random(seed).fork(86).shuffle(twists.filter(twist => !own.includes(twist)))
+  return [...own, ...others].slice(0, 2).toSorted((a, b) => twists.indexOf(a) - twists.indexOf(b))
+}
 
 const isSlowRun = ({ load }: Manifest): boolean => load.deadline > 8_000
 
