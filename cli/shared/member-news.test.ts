@@ -64,6 +64,19 @@ describe('news of members', () => {
     expect(begun[1]! - begun[0]!).toBeGreaterThan(1_450)
   })
 
+  it('has a till believe no loss that is claimed under a revoked key', async () => {
+    const thief = await world.scriptedAuditor()
+    const { till } = await world.till('kiosk')
+    const { fingerprint } = thief.identity.certificate.facts
+    revoke(world.net, fingerprint)
+    await vi.waitUntil(() => till.home.members.isDead(fingerprint), 5_000)
+    let recoveredAt = 0
+    Object.defineProperty(thief, 'members', { get: () => ({ recoveredAt: ++recoveredAt }) })
+    // the till asks again only after it has dealt with a reply
+    await vi.waitUntil(() => recoveredAt > 1, 20_000)
+    expect(till.store.lossOf('auditor')).toBe(0)
+  })
+
   it("has a till notice a start of its bank although the bank's clock was ahead at the one before", async () => {
     await world.scriptedAuditor()
     const { till, stop } = await world.till('kiosk')

@@ -69,6 +69,8 @@ export class MemberNews {
   readonly #closing = new AbortController()
   /** Accepts certificates that are not known here yet, because the records prove themselves. */
   readonly #checks: CertificateChecks
+  /** For a claim of a loss, which has only its signer to prove it. */
+  readonly #memberChecks: CertificateChecks
   /** By name. */
   readonly #following = new Map<string, Promise<void>>()
   #refreshing: Promise<void> | undefined
@@ -80,6 +82,7 @@ export class MemberNews {
     const auditors = options.auditors.map(name => ({ role: 'auditor', name }) as const)
     this.#sources = [{ role: 'bank', name: options.bank }, ...auditors]
     this.#checks = new CertificateChecks(options.home.roots)
+    this.#memberChecks = new CertificateChecks(options.home.roots, options.home.members)
   }
 
   /**
@@ -95,7 +98,7 @@ export class MemberNews {
 
   /**
    * Asks one of them for news, or with a limit only for what there is now. Returns whether anything was new. Throws
-   * what the call throws, `bad_proof`, `malformed`.
+   * what the call throws, `bad_proof`, `malformed`, `certificate_dead`, `not_admitted`.
    */
   async #ask({ role, name }: Source, limitMs?: number): Promise<boolean> {
     const { home } = this.#options
@@ -114,6 +117,7 @@ export class MemberNews {
       'GET',
       `/members?${numbers}${limitMs === undefined ? '&wait=1' : ''}`,
     )
+    const signer = this.#checks.lastOf(role, name, Date.now())
     for (const kind of authorityKinds) {
       const page = told[kind]
       if (!page) continue
@@ -121,7 +125,11 @@ export class MemberNews {
       checkPage({ records, answer: decodeRecordAnswer(fromHex(page.answer)) }, kind, known[kind], home.genesis)
       await book.take(records.map(bytes => ({ bytes, answer: undefined })))
     }
-    if (loss !== '' && told.recoveredAt !== undefined) await this.#hearLoss(name, told.recoveredAt)
+    if (loss !== '' && told.recoveredAt !== undefined && signer) {
+      // after the records, which may admit the signer
+      this.#memberChecks.check(signer.der, [role], Date.now())
+      await this.#hearLoss(name, told.recoveredAt)
+    }
     return authorityKinds.some(kind => book.head(kind).number > known[kind].number)
   }
 
