@@ -16,7 +16,6 @@ import { checkWithdrawn, groupAfter } from './withdrawn.ts'
 /** Errors with which a bank refuses an order for good. It also does so by saying that it has refunded one. */
 const orderRefusals: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'insufficient_funds',
-  'no_account',
   'blocked',
   'too_large',
   'bad_input',
@@ -101,7 +100,9 @@ export class Orders {
       return done
     } catch (error) {
       const { code, fields } = toMupibError(error)
-      if (isUnsent || orderRefusals.has(code) || fields.refunded === true) await book.drop(entry)
+      // a bank that has lost the account may have filled an earlier attempt, and charges for it once that is opened again
+      const isRefused = orderRefusals.has(code) || (isNew && code === 'no_account')
+      if (isUnsent || isRefused || fields.refunded === true) await book.drop(entry)
       else this.#failed.set(entry.number, toMupibError(error))
       throw error
     }

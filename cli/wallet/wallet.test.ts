@@ -172,6 +172,24 @@ describe('withdrawing', () => {
     expect(await wallet.history()).toMatchObject([{ publication: 2 }, { publication: 1 }])
   })
 
+  it('keeps a filled order while the bank has lost the account as well', async () => {
+    const { world } = await setUp({ idleMs: 100 })
+    await world.restartBank(keepCopy)
+    const wallet = await world.wallet('alice', 10)
+    const issue = world.bank.issueFinal.bind(world.bank)
+    vi.spyOn(world.bank, 'issueFinal').mockImplementation(async order => {
+      await issue(order)
+      throw new MupibError('stopped', 'the bank stops')
+    })
+    await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
+    await world.restartBank(restoreCopy, true)
+    expect((await wallet.recover()).outcomes).toMatchObject([{ problem: { code: 'no_account' } }])
+    await expect(wallet.withdraw(1)).rejects.toMatchObject({ code: 'no_account' })
+    await openAccount(world.bank, world.net, 'user', 'alice', 10)
+    await wallet.recover()
+    expect([counts(wallet), world.moneyOf(wallet), wallet.book.openEntries]).toEqual([[3, 0, 0], 7n, []])
+  })
+
   it('does not pay with recovered tokens that it has not ordered: it may be an old copy', async () => {
     const { world } = await setUp({ idleMs: 100 })
     const wallet = await world.wallet('alice', 10)
