@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, expect, it, vi } from 'vitest'
 import { seedOfName } from '../../node/testing/client.ts'
 import { parseCertificate } from '../../proto/certificates.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
 import { derToPem } from '../../proto/pem.ts'
 import { createProgram } from '../main.ts'
@@ -159,5 +160,18 @@ it('a user buys from a vendor at the command line, with processes that come and 
   expect(json(await run('user', 'return', '--unchecked', '--dir', copy))).toMatchObject({
     returns: [{ refunded: 4 }],
     balance: { unchecked: 0 },
+  })
+})
+
+it('recover does not call an order open that the bank has refused', async () => {
+  world = await PartyWorld.start()
+  await world.scriptedAuditor()
+  const wallet = await world.wallet('alice', 1)
+  vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new MupibError('stopped', 'the bank stops'))
+  await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
+  await wallet.close()
+  expect(JSON.parse((await run('user', 'recover', '--dir', wallet.home.dir)).output)).toMatchObject({
+    entries: [{ state: 'refused', problem: { code: 'insufficient_funds' } }],
+    balance: { open: 0 },
   })
 })

@@ -199,7 +199,13 @@ function addRecover(user: Command): void {
     .does((output, options: UserOptions) =>
       withWallet(output, options, async wallet => {
         const { outcomes, problem } = await wallet.recover(true)
-        const rows = await Promise.all(outcomes.map(outcomeJson))
+        const open = new Set<unknown>(wallet.book.openEntries.map(({ number }) => number))
+        // the wallet has dropped an order that was refused for good
+        const rows = (await Promise.all(outcomes.map(outcomeJson))).map(row =>
+          row.kind === 'withdrawal' && row.state === 'open' && !open.has(row.number)
+            ? { ...row, state: 'refused' }
+            : row,
+        )
         const result = { entries: rows, balance: wallet.balance(), ...(problem ? { problem: problem.toJSON() } : {}) }
         output.result(
           result,
