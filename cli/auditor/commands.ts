@@ -55,12 +55,19 @@ function addSubmit(auditor: Command): void {
     .examples('mupib auditor flush')
     .does(async (output, user: string | undefined) => {
       await withAuditor(output, async operations => {
-        output.result(
-          await operations.flush(user),
-          ({ flushed }) => `nothing is open any more; ${flushed} users had something`,
+        output.result(await operations.flush(user), ({ flushed, outbox }) =>
+          pairs([['users with something to send', flushed], ...outboxPairs(outbox)]),
         )
       })
     })
+}
+
+/** Lists the orders that banks have not carried out, with the reason. */
+function outboxPairs(outbox: Json): [string, string][] {
+  return ['transfers', 'redemptions'].map(kind => {
+    const { open, lastFailure } = outbox[kind] as Json
+    return [`open ${kind}`, lastFailure ? `${open} (${lastFailure})` : String(open)]
+  })
 }
 
 function blocksText(blocks: readonly Json[]): string {
@@ -125,7 +132,6 @@ function addLists(auditor: Command): void {
 
 function statusText(status: Json): string {
   const peers = status.peers as { connected: boolean }[]
-  const outbox = status.outbox as Json
   return pairs([
     ['auditor', status.name],
     ['terms', `W0 ${status.w0}, ${status.model}, rounding ${status.rounding}`],
@@ -140,8 +146,7 @@ function statusText(status: Json): string {
     ['decided blocks', status.blocks],
     ['blocked users', status.blocked],
     ['refused users', status.refused],
-    ['open transfers', (outbox.transfers as Json).open],
-    ['open redemptions', (outbox.redemptions as Json).open],
+    ...outboxPairs(status.outbox as Json),
   ])
 }
 
