@@ -46,6 +46,7 @@ export function toMupibError(error: unknown): MupibError {
       return new MupibError('permission', `not permitted: ${what}`, { cause: error })
     case 'ENOSPC':
     case 'EDQUOT':
+    case 'EFBIG':
       return new MupibError('disk_full', `no space left: ${what}`, { hint: 'free some space and repeat', cause: error })
     case 'EMFILE':
     case 'ENFILE':

@@ -103,6 +103,7 @@ describe('errors', () => {
     const known = {
       EACCES: 'permission',
       ENOSPC: 'disk_full',
+      EFBIG: 'disk_full',
       EMFILE: 'too_many_files',
       EADDRINUSE: 'port_taken',
       ECONNREFUSED: 'unreachable',
