@@ -3,7 +3,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 const corruptHint =
-  'Nothing was changed. Run `mupib node check`; then restore the store, or remove it, let the node catch up, and run `mupib node rejoin`.'
+  'Nothing was changed. A validator: move the store away, let it catch up, and run `mupib node rejoin`. Anybody else: bring back the newest backup. See "A store is damaged" in docs/operators.md.'
 
 /** Stored bytes are not what was written, or a page or row is missing. They are never returned. */
 export class CorruptionError extends MupibError {
@@ -52,6 +52,12 @@ export function toStoreError(
   location: string,
   fallback: 'store_write_failed' | 'store_corrupt',
 ): MupibError {
+  // checks of files and rows do not know their store, and a till or a wallet has two
+  if (error instanceof CorruptionError)
+    return new CorruptionError(
+      error.message.replace(/^store is/, () => `store ${location} is`),
+      { ...error.fields, location, cause: error },
+    )
   if (error instanceof MupibError) return error
   const text = describe(error)
   const fields = { location, cause: error }

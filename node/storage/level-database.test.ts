@@ -155,6 +155,16 @@ describe('what is lost is noticed', () => {
       }
     }))
 
+  test('with the name of the store, and advice for parties that are no validators', () =>
+    withTempFolder(async folder => {
+      await makeStore(folder, 2)
+      await rm(join(folder, 'CURRENT'))
+      await expect(open(folder)).rejects.toMatchObject({
+        message: expect.stringContaining(`store ${folder} is damaged: CURRENT`),
+        hint: expect.stringContaining('Anybody else'),
+      })
+    }))
+
   test('a log cut anywhere opens with the batches before the cut, whole', () =>
     withTempFolder(async folder => {
       const whole = join(folder, 'whole')
