@@ -8,6 +8,8 @@ import { MupibError } from '../../proto/errors.ts'
 export interface HttpRequest {
   readonly method: string
   readonly url: URL
+  /** Who should answer there, for errors. */
+  readonly party?: string | undefined
   readonly headers: Readonly<Record<string, string>>
   readonly body: Uint8Array
   /**
@@ -47,7 +49,7 @@ const closedCodes: readonly unknown[] = ['ECONNRESET', 'EPIPE']
 
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
 export async function exchange(request: HttpRequest): Promise<HttpReply> {
-  const { url, limitMs, signal } = request
+  const { url, party, limitMs, signal } = request
   let failure: MupibError | undefined
   let sent: http.ClientRequest | undefined
   const end = (code: 'stopped' | 'timeout', message: string): void => {
@@ -78,10 +80,14 @@ export async function exchange(request: HttpRequest): Promise<HttpReply> {
         if (error instanceof MupibError) throw error
         // any number of idle connections may have closed meanwhile, but a new one should work
         if (error instanceof Unanswered && (error.wasReused || !isRetried)) continue
-        throw new MupibError('unreachable', `nothing answers at ${url.origin}`, {
-          hint: 'is it running?',
-          cause: error,
-        })
+        throw new MupibError(
+          'unreachable',
+          `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}`,
+          {
+            hint: 'is it running?',
+            cause: error,
+          },
+        )
       }
     }
   } finally {

@@ -64,9 +64,11 @@ const send = (
   headers: Record<string, string>,
   body: Uint8Array | undefined,
   { limitMs = answerTimeoutMs, replyBytesMax = replyBytes.usual, signal }: CallLimits = {},
+  party?: string,
 ): Promise<HttpReply> =>
   exchange({
     url,
+    party,
     method,
     headers: body === undefined ? headers : { ...headers, 'content-type': 'application/json' },
     body: body ?? noBody,
@@ -143,7 +145,7 @@ export function signedCall<T>(
   const bytes = bodyOf(body)
   const ask = async (left: CallLimits, service?: Certificate): Promise<HttpReply> => {
     const { headers, signed } = signRequest(identity, peer, { method, path, body: bytes ?? noBody }, { service })
-    const reply = await send(url, method, headers, bytes, left)
+    const reply = await send(url, method, headers, bytes, left, peer.name)
     if (!isSigned(reply.headers))
       throw new MupibError('unreachable', `${peer.name} did not sign its answer (${reply.status})`, {
         hint: `does ${peer.name} answer at ${peer.base}?`,

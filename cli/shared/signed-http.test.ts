@@ -185,6 +185,14 @@ describe('a signed reply', () => {
     await expect(refused).rejects.toMatchObject({ code: 'insufficient_funds', fields: { field: 'amount' } })
   })
 
+  it('that does not come names the party that is away', async () => {
+    const asked = signedCall(as(alice), { ...peer(), base: 'http://127.0.0.1:1' }, 'GET', '/account')
+    await expect(asked).rejects.toMatchObject({
+      code: 'unreachable',
+      message: 'bank does not answer at http://127.0.0.1:1',
+    })
+  })
+
   it('is not believed if nobody signed it, not even as a refusal', async () => {
     const other = Fastify()
     other.get('/account', (_request, reply) =>
