@@ -18,7 +18,8 @@ async function serve(home: AuditorHome, output: Output, recover: boolean): Promi
     [import('../shared/serve.ts'), import('./auditor.ts'), import('./service.ts'), import('./operations.ts')],
   )
   await serveParty(home, output, async log => {
-    const auditor = await askingLedger(output, () => Auditor.open({ home, recover, log }))
+    const { idleMs } = home.genesis.timing
+    const auditor = await askingLedger(output, () => Auditor.open({ home, recover, log }), { recover, idleMs })
     const options = { identity: identityOf(home), checks: auditor.checks }
     return {
       title: 'the auditor',

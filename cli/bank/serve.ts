@@ -22,9 +22,8 @@ async function serve(home: BankHome, output: Output, recover: boolean): Promise<
   ])
   await serveParty(home, output, async log => {
     const checks = new CertificateChecks(home.roots, home.members)
-    const bank = await askingLedger(output, () =>
-      Bank.open({ home, policy: issuePolicyOf(home, checks), recover, log }),
-    )
+    const open = () => Bank.open({ home, policy: issuePolicyOf(home, checks), recover, log })
+    const bank = await askingLedger(output, open, { recover, idleMs: home.genesis.timing.idleMs })
     return {
       title: 'the bank',
       server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),

@@ -4,6 +4,7 @@
 import Fastify, { type FastifyInstance } from 'fastify'
 import { createLog, type Log } from '../../node/monitoring/events.ts'
 import type { ServiceHome } from './actor-home.ts'
+import { blocksAfterLoss } from './member-follower.ts'
 import type { Output } from './output.ts'
 import type { PartyLog } from './party-log.ts'
 import { listen, requestError, runService, type Service } from './server.ts'
@@ -38,11 +39,17 @@ export async function serveParty(
 const slowStartMs = 10_000
 
 /** Runs a start that needs the ledger. Validators hang up on a key without giving a reason, so a slow start lists the usual ones. */
-export async function askingLedger<T>(output: Pick<Output, 'progress'>, start: () => Promise<T>): Promise<T> {
-  output.progress('asking the ledger where it stands')
+export async function askingLedger<T>(
+  output: Pick<Output, 'progress'>,
+  start: () => Promise<T>,
+  { recover, idleMs } = { recover: false, idleMs: 0 },
+): Promise<T> {
+  const blocksMs = recover ? blocksAfterLoss * idleMs : 0
+  const blocks = `, then waiting for ${blocksAfterLoss} new blocks, up to ${Math.ceil(blocksMs / 1000)} s if it is idle`
+  output.progress(`asking the ledger where it stands${recover ? blocks : ''}`)
   const hint =
     'still waiting: validators must be running and reachable, and they turn away a key that was revoked or never admitted'
-  const timer = setTimeout(() => output.progress(hint), slowStartMs)
+  const timer = setTimeout(() => output.progress(hint), blocksMs + slowStartMs)
   return start().finally(() => clearTimeout(timer))
 }
 
