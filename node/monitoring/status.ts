@@ -70,7 +70,9 @@ export class Status {
     if (signing === 'suspended')
       return {
         state: 'suspended',
-        reason: 'the store lacks votes that others hold of this key; stop it and run: mupib node rejoin',
+        reason: core.rejoin
+          ? 'it may rejoin once the others have made another block final; leave it running'
+          : 'the store lacks votes that others hold of this key; stop it and run: mupib node rejoin',
       }
     if (up < quorum)
       return {

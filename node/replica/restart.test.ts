@@ -82,6 +82,23 @@ describe('a validator that was stopped', () => {
 })
 
 describe('a validator whose store was lost', () => {
+  it('does not ask for a permission to rejoin that it has already', async () => {
+    const net = await create()
+    await net.start(0, 1, 2)
+    await (await net.client('bank')).submit(new Hand(net, 'bank').publication(1, 'ann').signed)
+    await net.stopValidator(2)
+    fs.rmSync(net.storeOf(2), { recursive: true })
+    await net.start(2)
+    await net.status(2, at => at.state === 'suspended')
+    await net.stopValidator(2)
+    const database = await openLevelDatabase(net.storeOf(2), { genesisHash: bytesOfHex(net.network) })
+    await database.write([allowRejoin()], { sync: true }).finally(() => database.close())
+    await net.start(2)
+    // the other two decide nothing without it
+    const { reason } = await net.status(2, at => at.state === 'suspended')
+    expect(reason).toContain('may rejoin once the others have made another block final')
+  })
+
   it('follows without voting, also after a restart, until it may rejoin; then it votes beyond a later finalization', async () => {
     const net = await create()
     await net.start(0, 1, 2, 3)
