@@ -40,6 +40,7 @@ export interface VendorPlace {
 }
 
 const waitForExpiry = 'what the vendor does not claim comes back after the channel has expired'
+const oldCopy = `this store is an old copy; ${waitForExpiry}`
 
 const secretBytes = 32
 const placeBytesMax = 1_024
@@ -286,7 +287,7 @@ export class ChannelClient {
   }
 
   #wayOut(): string {
-    return this.phase === 'stopped' ? `this store is an old copy; ${waitForExpiry}` : 'close alone'
+    return this.phase === 'stopped' ? oldCopy : 'close alone'
   }
 
   #giveUp(error: Error): void {
@@ -322,7 +323,14 @@ export class ChannelClient {
       this.#asked -= 1
       for (const effect of step.effects) {
         if (effect.type === 'paid') this.#coming.set(effect.index, wanted)
-        if (effect.type === 'refuse') wanted.reject(new MupibError('refused', `not paid: ${effect.reason}`))
+        if (effect.type === 'refuse')
+          wanted.reject(
+            new MupibError(
+              'refused',
+              `not paid: ${effect.reason}`,
+              effect.reason === 'stopped' ? { hint: oldCopy } : {},
+            ),
+          )
       }
     }
     await this.#carryOut(effects)
@@ -394,7 +402,11 @@ export class ChannelClient {
         return
       case 'refuse':
         for (const { reject } of this.#closing.splice(0))
-          reject(new MupibError('refused', `not done: ${effect.reason}`, { hint: waitForExpiry }))
+          reject(
+            new MupibError('refused', `not done: ${effect.reason}`, {
+              hint: effect.reason === 'stopped' ? oldCopy : waitForExpiry,
+            }),
+          )
         return
       case 'persist':
       case 'paid':

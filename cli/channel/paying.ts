@@ -214,7 +214,8 @@ class Run {
         this.#served += 1
         this.#latencies.push(performance.now() - sentAt)
       } catch (error) {
-        this.#ended ??= toMupibError(error).message
+        const { message, hint } = toMupibError(error)
+        this.#ended ??= hint === undefined ? message : `${message} (${hint})`
       }
     }
   }

@@ -178,7 +178,12 @@ export class WalletChannels {
     const certified = this.store.certified(channel)
     if (!certified)
       throw new MupibError('undecided', 'this channel is not open yet', { hint: 'mupib channel open --channel' })
-    let there = await this.#atVendor<VendorSays>(terms, place, 'GET', `/channels/${channel}`)
+    let there = await this.#atVendor<VendorSays>(terms, place, 'GET', `/channels/${channel}`).catch(error => {
+      if (toMupibError(error).code !== 'not_found') throw error
+      throw new MupibError('not_found', `${place.name} does not know this channel any more`, {
+        hint: `offer it again: mupib channel open --channel ${channel}`,
+      })
+    })
     if (there.state === 'offered') {
       const answer = { answer: answerText(certified) }
       there = await this.#atVendor<VendorSays>(terms, place, 'POST', `/channels/${channel}/opening`, answer)

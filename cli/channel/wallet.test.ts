@@ -224,7 +224,8 @@ describe('a channel of a wallet', () => {
     await pair.till.stop()
     fs.rmSync(`${openVendorHome(pair.world.net.dir, 'kiosk').dir}/channels`, { recursive: true })
     await pair.restartTill()
-    await expect(pair.pay(1)).rejects.toMatchObject({ code: 'not_found' })
+    const hint = expect.stringContaining(`mupib channel open --channel ${channel}`)
+    await expect(pair.pay(1)).rejects.toMatchObject({ code: 'not_found', hint })
     expect(await openChannel(pair.whose, { channel })).toMatchObject({ state: 'open' })
     expect(await pair.pay(2)).toMatchObject({ served: 2, spent: 10n })
     expect((await pair.till.channels!.show(channel)).here).toMatchObject({ held: 5 })
@@ -381,6 +382,19 @@ describe('a channel of a wallet', () => {
     fs.cpSync(pair.dir, old.dir, { recursive: true })
     await pair.pay(1)
     await expect(closeChannel(old, channel, { alone: true, wait: false })).rejects.toThrow('not done: stopped')
+  })
+
+  it('tells an old copy of the wallet what it is, whatever that tries', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    fs.cpSync(pair.dir, `${pair.dir}.old`, { recursive: true })
+    await pair.pay(1)
+    fs.rmSync(pair.dir, { recursive: true })
+    fs.renameSync(`${pair.dir}.old`, pair.dir)
+    // the vendor shows it, and then the store knows
+    for (let run = 0; run < 2; run++) expect((await pair.pay(1)).ended).toContain('old copy')
+    const closing = closeChannel(pair.whose, channel, { alone: false, wait: false })
+    await expect(closing).rejects.toMatchObject({ hint: expect.stringContaining('old copy') })
   })
 
   it('is contested although its client has another that ends after the last date', async () => {
