@@ -1,7 +1,8 @@
 import Fastify from 'fastify'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { MupibError } from '../../proto/errors.ts'
-import { askingLedger, logBugs } from './serve.ts'
+import type { ServiceHome } from './actor-home.ts'
+import { askingLedger, logBugs, serveParty } from './serve.ts'
 
 it('logs requests that fail by a bug, and no refusals', async () => {
   const server = Fastify()
@@ -33,4 +34,15 @@ it('says that a recovery waits for blocks before it lists what may be wrong', ()
   expect(progress.mock.calls).toEqual([[expect.stringContaining('2 new blocks, up to 20 s')]])
   vi.runAllTimers()
   expect(progress).toHaveBeenLastCalledWith(expect.stringContaining('revoked'))
+})
+
+it('does not simply advise another port, since the original of a copy may hold this one', async () => {
+  const original = Fastify()
+  onTestFinished(() => original.close())
+  const { port } = new URL(await original.listen({ host: '127.0.0.1', port: 0 }))
+  const home = { name: 'bank', http: { host: '127.0.0.1', port: Number(port) } } as ServiceHome
+  await expect(serveParty(home, { progress: vi.fn() }, vi.fn())).rejects.toMatchObject({
+    code: 'port_taken',
+    hint: expect.stringContaining('another copy of bank, stop it first'),
+  })
 })

@@ -3,6 +3,7 @@
 
 import Fastify, { type FastifyInstance } from 'fastify'
 import { createLog, type Log } from '../../node/monitoring/events.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { ServiceHome } from './actor-home.ts'
 import { blocksAfterLoss } from './member-follower.ts'
 import type { Output } from './output.ts'
@@ -23,7 +24,7 @@ export async function serveParty(
   output: Pick<Output, 'progress'>,
   open: (log: PartyLog) => Promise<OpenParty>,
 ): Promise<void> {
-  await checkPort(home.http)
+  await checkPort(home)
   const log = createLog('info', home.name)
   const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind))
   logBugs(party.server, log)
@@ -54,10 +55,15 @@ export async function askingLedger<T>(
 }
 
 /** Finds a port that is taken before anything is opened. */
-async function checkPort(http: ServiceHome['http']): Promise<void> {
+async function checkPort({ name, http }: ServiceHome): Promise<void> {
   if (http.port === 0) return
   const probe = Fastify()
-  await listen(probe, http)
+  await listen(probe, http).catch((error: MupibError) => {
+    if (error.code !== 'port_taken') throw error
+    // two copies that run at once sign against each other
+    const hint = `if that is another copy of ${name}, stop it first; otherwise ${error.hint}`
+    throw new MupibError(error.code, error.message, { hint, cause: error })
+  })
   await probe.close()
 }
 
