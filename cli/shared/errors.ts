@@ -48,6 +48,8 @@ export function toMupibError(error: unknown): MupibError {
     case 'EDQUOT':
     case 'EFBIG':
       return new MupibError('disk_full', `no space left: ${what}`, { hint: 'free some space and repeat', cause: error })
+    case 'EIO':
+      return new MupibError('store_write_failed', `the disk reports an error: ${what}`, { cause: error })
     case 'EMFILE':
     case 'ENFILE':
       return new MupibError('too_many_files', `too many files are open: ${what}`, {

@@ -104,6 +104,7 @@ describe('errors', () => {
       EACCES: 'permission',
       ENOSPC: 'disk_full',
       EFBIG: 'disk_full',
+      EIO: 'store_write_failed',
       EMFILE: 'too_many_files',
       EADDRINUSE: 'port_taken',
       ECONNREFUSED: 'unreachable',
