@@ -254,6 +254,13 @@ expect: {verdicts: {01: 3, 11: 4}}
         '4:17 faults[0].changeBank: needs two banks (write "banks: 2" under network)',
       ],
     ],
+    [
+      'a bank that is emptied',
+      'faults:\n  - wipe: {nodes: bank}',
+      [
+        '2:11 faults[0].wipe: only its operator could tell an empty bank about its accounts (write oldSnapshot, or name other processes)',
+      ],
+    ],
   ])('tells of %s', (_, text, problems) => {
     expect(told(text)).toEqual(problems)
   })

@@ -128,6 +128,13 @@ function newcomersIn(fault: Fault, at: number, newcomers: readonly string[]): Fl
     .map(name => ({ path, message: `${name} has no store to copy before it joins`, hint: 'name other processes' }))
 }
 
+/** No run opens the accounts again, so it would break off. */
+function emptiedBanksIn(fault: Fault, at: number): Flaw[] {
+  if (fault.action !== 'wipe' || !fault.nodes.some(name => /^(all$|bank)/.test(name))) return []
+  const message = 'only its operator could tell an empty bank about its accounts'
+  return [{ path: ['faults', at, 'wipe'], message, hint: 'write oldSnapshot, or name other processes' }]
+}
+
 /** Nobody can change to what is not there. */
 function choicesFor({ action }: Fault, at: number, { network }: Manifest): Flaw[] {
   const kind = action === 'changeBank' ? 'banks' : action === 'changeAuditor' ? 'auditors' : undefined
@@ -255,6 +262,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
       ...timesOf(fault, at, manifest.phases.faults),
       ...periodsOf(fault, at),
       ...newcomersIn(fault, at, newcomersOf(manifest)),
+      ...emptiedBanksIn(fault, at),
       ...choicesFor(fault, at, manifest),
       ...unknownNames(named, known),
       ...sides(fault, named),
