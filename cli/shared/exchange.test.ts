@@ -87,3 +87,12 @@ describe('a request', () => {
     await expect(ask(url)).rejects.toMatchObject({ code: 'too_large' })
   })
 })
+
+describe('a service that is faulty', () => {
+  it('cannot keep a call from ending by switching protocols', async () => {
+    const url = await serve((_request, response) =>
+      response.writeHead(101, { connection: 'upgrade', upgrade: 'other' }).end(),
+    )
+    await expect(ask(url, { limitMs: 2_000 })).rejects.toMatchObject({ code: 'unreachable' })
+  })
+})

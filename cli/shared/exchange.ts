@@ -121,6 +121,11 @@ function attempt(
     request.on('error', (error: NodeJS.ErrnoException) =>
       reject(closedCodes.includes(error.code) ? new Unanswered(request.reusedSocket, error) : error),
     )
+    // without a listener, Node drops the connection and reports nothing, not even if the request is destroyed
+    request.once('upgrade', (_response, socket) => {
+      socket.destroy()
+      reject(new Error('the service switches protocols'))
+    })
     request.once('response', response => {
       if (response.statusCode === 408) {
         response.resume()
