@@ -95,4 +95,13 @@ describe('a service that is faulty', () => {
     )
     await expect(ask(url, { limitMs: 2_000 })).rejects.toMatchObject({ code: 'unreachable' })
   })
+
+  it('cannot have a request repeated without end by timing it out', async () => {
+    let requests = 0
+    const url = await serve((_request, response) => response.writeHead(++requests <= 2 ? 200 : 408).end())
+    await Promise.all([ask(url), ask(url)])
+    await expect(ask(url, { limitMs: 2_000 })).rejects.toMatchObject({ code: 'unreachable' })
+    // once on each idle connection, and once on a new one
+    expect(requests).toBe(2 + 3)
+  })
 })

@@ -128,8 +128,10 @@ function attempt(
     })
     request.once('response', response => {
       if (response.statusCode === 408) {
-        response.resume()
-        return reject(new Unanswered(request.reusedSocket))
+        reject(new Unanswered(request.reusedSocket))
+        // if the connection were kept, the service could have the request repeated on it without end
+        request.destroy()
+        return
       }
       const chunks: Buffer[] = []
       let bytes = 0
