@@ -1,6 +1,6 @@
 import * as http from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import { exchange, type HttpRequest } from './exchange.ts'
 
 const servers: http.Server[] = []
@@ -89,6 +89,9 @@ describe('a request', () => {
 })
 
 describe('a service that is faulty', () => {
+  const chunked = 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n'
+  const done = 'HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n'
+
   it('cannot keep a call from ending by switching protocols', async () => {
     const url = await serve((_request, response) =>
       response.writeHead(101, { connection: 'upgrade', upgrade: 'other' }).end(),
@@ -103,5 +106,22 @@ describe('a service that is faulty', () => {
     await expect(ask(url, { limitMs: 2_000 })).rejects.toMatchObject({ code: 'unreachable' })
     // once on each idle connection, and once on a new one
     expect(requests).toBe(2 + 3)
+  })
+
+  it.each([
+    ['empty lines before a reply', `${'\r\n'.repeat(100_000)}${done}`],
+    ['interim replies', `${'HTTP/1.1 102 Processing\r\n\r\n'.repeat(1_000)}${done}`],
+    ['a body in single bytes', `${chunked}${'1\r\nx\r\n'.repeat(1_000)}0\r\n\r\n`],
+  ])('cannot keep its caller busy with %s', async (_, reply) => {
+    const url = await serve(({ socket }) => socket.write(reply))
+    await expect(ask(url)).rejects.toMatchObject({ code: 'too_large' })
+  })
+
+  it('loses an idle connection on which it sends', async () => {
+    const sockets: Socket[] = []
+    const url = await serve(({ socket }) => sockets.push(socket) && socket.write(done))
+    await ask(url)
+    sockets[0]!.write('\r\n')
+    await vi.waitFor(() => expect(sockets[0]!.closed).toBe(true), 3_000)
   })
 })

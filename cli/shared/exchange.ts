@@ -3,6 +3,7 @@
 // request is sent again.
 import * as http from 'node:http'
 import * as https from 'node:https'
+import type { Socket } from 'node:net'
 import { MupibError } from '../../proto/errors.ts'
 
 export interface HttpRequest {
@@ -44,6 +45,9 @@ class Unanswered extends Error {
 
 /** If a timer is later than this, the process or its machine was suspended, not busy. */
 const suspendedMsMin = 1_000
+
+/** Bytes and pieces that any reply may have, and the bytes for which it may have one more piece. */
+const framing = { bytes: 32 * 1024, pieces: 256, bytesPerPiece: 128 } as const
 
 const closedCodes: readonly unknown[] = ['ECONNRESET', 'EPIPE']
 
@@ -109,6 +113,26 @@ export async function getText(page: string, origin: string, limitMs = 10_000): P
 export const getJson = async <T>(page: string, origin: string, limitMs?: number): Promise<T> =>
   JSON.parse(await getText(page, origin, limitMs)) as T
 
+/**
+ * Returns a counter for the pieces of a reply, each with the bytes that it took off the connection. HTTP allows any
+ * amount of padding around a body, and a piece of one byte costs as much time and memory as hundreds of bytes in one.
+ */
+function createMeter(bodyBytesMax: number, refuse: (what: string) => void): (bytes: number) => void {
+  let pieces = 0
+  let received = 0
+  return bytes => {
+    pieces += 1
+    received += bytes
+    if (received > 2 * bodyBytesMax + framing.bytes) refuse('with too much padding')
+    else if (pieces > framing.pieces + received / framing.bytesPerPiece) refuse('in too many pieces')
+  }
+}
+
+/** Ends a connection on which something arrives that nobody asked for. */
+function cutIdle(this: Socket): void {
+  this.destroy()
+}
+
 function attempt(
   { method, url, headers, body, replyBytesMax }: HttpRequest,
   onOpen: (request: http.ClientRequest) => void,
@@ -126,6 +150,16 @@ function attempt(
       socket.destroy()
       reject(new Error('the service switches protocols'))
     })
+    const refuse = (what: string): void => {
+      // what was read already is still parsed
+      if (request.destroyed) return
+      reject(new MupibError('too_large', `${url} answers ${what}`))
+      request.destroy()
+    }
+    const count = createMeter(replyBytesMax, refuse)
+    const onData = ({ length }: Buffer): void => count(length)
+    request.once('socket', socket => socket.off('data', cutIdle).prependListener('data', onData))
+    request.on('information', () => count(0))
     request.once('response', response => {
       if (response.statusCode === 408) {
         reject(new Unanswered(request.reusedSocket))
@@ -138,14 +172,14 @@ function attempt(
       response.on('data', (chunk: Buffer) => {
         chunks.push(chunk)
         bytes += chunk.length
-        if (bytes <= replyBytesMax) return
-        reject(new MupibError('too_large', `${url} answers more than ${replyBytesMax} bytes`))
-        request.destroy()
+        if (bytes > replyBytesMax) refuse(`more than ${replyBytesMax} bytes`)
+        else count(0)
       })
       response.on('error', reject)
-      response.once('end', () =>
-        resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) }),
-      )
+      response.once('end', () => {
+        request.socket?.off('data', onData).on('data', cutIdle)
+        resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) })
+      })
     })
     request.end(body)
   })
