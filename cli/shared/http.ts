@@ -21,6 +21,8 @@ export const replyBytes = {
 const bytesPerValue = 64
 /** A long poll that returns sooner than this did not wait, and is not repeated at once. */
 export const longPollMsMin = 1_000
+/** The shortest pause after a service said that it is overloaded, in milliseconds. */
+const retryMsMin = 1_000
 
 /** Returns the error that a service answers; undefined if it is none. */
 export function errorIn(body: unknown): MupibError | undefined {
@@ -106,9 +108,12 @@ async function patiently<T>(
       // why it took so long says more than that it did
       if (refusal && error.code === 'timeout') throw refusal
       const { retryAfterMs } = error.code === 'rate_limited' ? error.fields : {}
-      if (typeof retryAfterMs !== 'number' || performance.now() + retryAfterMs >= endsAt) throw error
+      if (typeof retryAfterMs !== 'number') throw error
+      // the service must not decide how often its replies are read
+      const pauseMs = Math.max(retryAfterMs, retryMsMin)
+      if (performance.now() + pauseMs >= endsAt) throw error
       refusal = error
-      await pause(retryAfterMs, undefined, { signal }).catch(() => {
+      await pause(pauseMs, undefined, { signal }).catch(() => {
         throw new MupibError('stopped', 'the call was ended')
       })
     }

@@ -54,6 +54,10 @@ beforeAll(async () => {
   server.get('/refuse', { config: { access: ['user'] } }, () => {
     throw new MupibError('insufficient_funds', 'there is too little', { field: 'amount' })
   })
+  server.get('/busy', { config: { access: ['user'] } }, () => {
+    received += 1
+    throw new MupibError('rate_limited', 'come back at once', { retryAfterMs: 0 })
+  })
   base = await server.listen({ host: '127.0.0.1', port: 0 })
 })
 
@@ -312,4 +316,10 @@ describe('a code', () => {
     const { headers } = signRequest(mallory, peer(), account, { service: bank.certificate })
     expect((await replyTo(headers)).status).toBe(401)
   })
+})
+
+it('does not ask again at once, although a service says so', async () => {
+  const before = received
+  expect(await code(signedCall({ ...as(alice), limitMs: 900 }, peer(), 'GET', '/busy'))).toBe('rate_limited')
+  expect(received - before).toBe(1)
 })
