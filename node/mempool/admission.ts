@@ -101,11 +101,11 @@ export class Admission {
 
   /**
    * Accepts a record that a block waits for, regardless of its client's quota, since blocks are limited themselves.
-   * Ignores it if no block waits for it any more. Throws like `take`.
+   * Returns false and ignores it if no block waits for it any more. Throws like `take`.
    */
-  takeProposed(bytes: Uint8Array): void {
+  takeProposed(bytes: Uint8Array): boolean {
     const signed = decodeRecord(withoutRest(bytes))
-    if (this.#ports.executor.isAwaited(signed.digest)) this.#hold(signed, true)
+    return this.#ports.executor.isAwaited(signed.digest) && this.#hold(signed, true) === 'held'
   }
 
   #hold(signed: SignedRecord, isProposedOnly: boolean): Taken {

@@ -50,7 +50,7 @@ export interface MissingDataPorts {
 
 export class MissingData {
   readonly #ports: MissingDataPorts
-  /** Time spent on announced records, by validator. */
+  /** Time spent on announced records, and on useless answers for blocks; each by validator. */
   readonly #shares = new TimeShares()
 
   constructor(ports: MissingDataPorts) {
@@ -59,7 +59,7 @@ export class MissingData {
 
   /** Fetches records that a validator announced, if they are not held here. */
   fetchAnnounced(from: number, digests: readonly Digest[]): void {
-    const { executor } = this.#ports
+    const { executor, admission } = this.#ports
     const name = `announced/${from}`
     // It announces the record again while it is pending, so do not look it up if it cannot be requested now.
     if (this.#ports.fetcher.isPursuing(name)) return
@@ -77,23 +77,16 @@ export class MissingData {
         return { type: 'records', digests: unknown.slice(0, limits.fetchRecords / 2 ** slowness) }
       },
       async (peer, response): Promise<Attempt> => {
+        // The announcer decides how often it is asked, so none of its records is free.
         if (response.type === 'records')
-          await this.#takeRecords(peer, response.records, bytes => this.#takeAnnounced(name, bytes))
-        // The announcer decides how often it is asked, and what its records cost here.
-        await this.#shares.rest(name)
+          await this.#takeRecords(peer, name, response.records, bytes => {
+            admission.take(bytes)
+            return false
+          })
         return 'done'
       },
       from,
     )
-  }
-
-  #takeAnnounced(announcer: string, bytes: Uint8Array): void {
-    const begun = performance.now()
-    try {
-      this.#ports.admission.take(bytes)
-    } finally {
-      this.#shares.chargeSince(announcer, begun, networkLimits.requestChargeMs)
-    }
   }
 
   /** Fetches records that a block needs. The admission reports when they have arrived. */
@@ -109,23 +102,36 @@ export class MissingData {
       async (peer, response): Promise<Attempt> => {
         const before = left().length
         if (response.type === 'records')
-          await this.#takeRecords(peer, response.records, bytes => admission.takeProposed(bytes))
+          await this.#takeRecords(peer, `proposed/${peer}`, response.records, bytes => admission.takeProposed(bytes))
         const after = left().length
         return after === 0 ? 'done' : after < before ? 'progress' : 'next'
       },
     )
   }
 
-  /** Accepts records as they arrive. An invalid one is its sender's fault. */
+  /**
+   * Accepts records as they arrive. An invalid one is its sender's fault. Each counts against a share of the time,
+   * unless `take` returns that a block needed it. Resolves once the sender is within that share again.
+   */
   async #takeRecords(
     peer: number,
+    share: string,
     records: readonly Uint8Array[],
-    take: (bytes: Uint8Array) => unknown,
+    take: (bytes: Uint8Array) => boolean,
   ): Promise<void> {
+    const timed = (bytes: Uint8Array): void => {
+      const begun = performance.now()
+      let isNeeded = false
+      try {
+        isNeeded = take(bytes)
+      } finally {
+        if (!isNeeded) this.#shares.chargeSince(share, begun, networkLimits.requestChargeMs)
+      }
+    }
     await Promise.all(
       records.map(async bytes => {
         try {
-          await this.#ports.inbox.run(this.#ports.genesis.validators[peer]!.peerId, () => take(bytes))
+          await this.#ports.inbox.run(this.#ports.genesis.validators[peer]!.peerId, () => timed(bytes))
         } catch (error) {
           const code = codeOf(error)
           if (isSendersFault(code)) this.#ports.blame(peer, `a fetched record: ${code}`)
@@ -133,6 +139,7 @@ export class MissingData {
         }
       }),
     )
+    await this.#shares.rest(share)
   }
 
   fetchBlock(digest: Digest): void {
