@@ -1,6 +1,6 @@
 import * as http from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { exchange, type HttpRequest } from './exchange.ts'
 
 const servers: http.Server[] = []
@@ -115,6 +115,14 @@ describe('a service that is faulty', () => {
   ])('cannot keep its caller busy with %s', async (_, reply) => {
     const url = await serve(({ socket }) => socket.write(reply))
     await expect(ask(url)).rejects.toMatchObject({ code: 'too_large' })
+  })
+
+  it('cannot keep a connection open by answering a request that it never reads', async () => {
+    const url = await serve(({ socket }) => socket.pause().write(done))
+    const destroy = vi.spyOn(http.ClientRequest.prototype, 'destroy')
+    onTestFinished(() => destroy.mockRestore())
+    expect(await ask(url, { body: new Uint8Array(32 * 1024 * 1024) })).toMatchObject({ status: 200 })
+    expect(destroy).toHaveBeenCalledOnce()
   })
 
   it('loses an idle connection on which it sends', async () => {

@@ -177,7 +177,9 @@ function attempt(
       })
       response.on('error', reject)
       response.once('end', () => {
-        request.socket?.off('data', onData).on('data', cutIdle)
+        if (request.writableFinished) request.socket?.off('data', onData).on('data', cutIdle)
+        // the service may never read the rest, and no time limit runs any more
+        else request.destroy()
         resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) })
       })
     })
