@@ -351,6 +351,16 @@ describe('money', () => {
     expect([checks.filter(({ holds }) => !holds), redemptions]).toMatchObject([[], [{ state: 'open' }]])
   })
 
+  it('is not confirmed by a long reply, which a bank could give for each order', async () => {
+    await started()
+    const auditor = await open({ withholding: 0 })
+    const user = await world.user(2)
+    await world.buy(auditor, user, user.tokens)
+    vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('refused', 'x'.repeat(300_000)))
+    await auditor.flush()
+    expect(auditor.outbox.status()).toMatchObject({ redemptions: { lastFailure: 'too_large' } })
+  })
+
   it('is ordered again only once from a bank that claims a loss in every reply, and confirms nothing', async () => {
     await started()
     const auditor = await open({ trust: { w0: 2 }, withholding: 0 })

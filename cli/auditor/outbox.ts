@@ -14,7 +14,7 @@ import { statementToJson } from '../../proto/statements.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
-import { type CallerIdentity, type Peer, signedCall } from '../shared/http.ts'
+import { type CallerIdentity, type Peer, replyBytes, signedCall } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { partsOf, sendParts } from '../shared/parts.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -77,7 +77,7 @@ export class Outbox implements Sender {
     this.#context = context
     this.#banks = banks
     const { signal } = this.#closing
-    this.#caller = { identity: identityOf(context.home), checks, signal }
+    this.#caller = { identity: identityOf(context.home), checks, signal, replyBytesMax: replyBytes.short }
     const failed = (kind: string) => (error: MupibError) =>
       context.log({ kind, code: error.code, message: error.message })
     this.#transfers = new Workers({

@@ -3,7 +3,7 @@
 import { MupibError } from '../../proto/errors.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import { readAuditorStatement, statementFromJson } from '../shared/authorization.ts'
-import { type CallerIdentity, signedCall } from '../shared/http.ts'
+import { type CallerIdentity, replyBytes, signedCall } from '../shared/http.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { AuditorHome } from './context.ts'
 
@@ -44,4 +44,4 @@ export const newestTransfers = (
   home: AuditorHome,
   bank: string,
   before: number,
-): Promise<Paid[]> => ask(caller, home, bank, `?newestBefore=${before}`)
+): Promise<Paid[]> => ask({ ...caller, replyBytesMax: replyBytes.short }, home, bank, `?newestBefore=${before}`)

@@ -76,6 +76,14 @@ it('is refused, and again while the bank is away', async () => {
   await expect(Auditor.open({ home: auditor.home })).rejects.toMatchObject(behind)
 })
 
+it('checks no more transfers than a bank has reason to show', async () => {
+  await buy(3n)
+  const [paid] = await world.bank.transfersOf(auditor.home.certificate, {})
+  vi.spyOn(world.bank, 'transfersOf').mockResolvedValue(Array(1_000).fill(paid))
+  auditor = await world.restartAuditor(asItIs)
+  expect(auditor.status()).toMatchObject({ isStoreChecked: false })
+})
+
 /** Turns the store into a copy from the time when an approved payment was still held. */
 async function holdAgain({ digest }: PaymentEntry): Promise<void> {
   const { store } = auditor.context

@@ -1,7 +1,7 @@
 // Decides who gets tokens: anybody with an account and the money, or only those whom an auditor trusts.
 import { MupibError } from '../../proto/errors.ts'
 import { identityOf } from '../shared/actor-home.ts'
-import { signedCall } from '../shared/http.ts'
+import { replyBytes, signedCall } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { AccountId } from './accounts.ts'
@@ -24,7 +24,7 @@ export function createTrustPolicy(
   checks: CertificateChecks,
   { auditor, minimumBlockSize }: { readonly auditor: string; readonly minimumBlockSize: number },
 ): IssuePolicy {
-  const caller = { identity: identityOf(home), checks }
+  const caller = { identity: identityOf(home), checks, replyBytesMax: replyBytes.short }
   return {
     async refusalOf(account) {
       const blockSize = await askBlockSize(account)

@@ -12,6 +12,8 @@ import { hasCode, isSigned, type PartyName, type Replier, signRequest, verifyRep
 const answerTimeoutMs = 120_000
 /** Longest bodies of replies, in bytes. */
 export const replyBytes = {
+  /** For a few statements, or the results of 256 orders. There may be one for each sale or order, so none may take long. */
+  short: 256 * 1024,
   /** A service reads these while it serves others. */
   usual: 8 * 1024 * 1024,
   /** What a command asks of its bank: the tokens of a whole publication take some 10 MB. */
