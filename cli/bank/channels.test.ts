@@ -1,6 +1,6 @@
 // Channels at the bank (BE1 to BE4): escrow, payout whoever submitted the records, crashes at every write,
 // reputation.
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
@@ -18,6 +18,7 @@ import { type LedgerRecord, signRecord, unnumbered } from '../../proto/records.t
 import { createTestChannel, settleClaim, type TestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
+import { ChannelBook } from '../channel/escrow/book.ts'
 import { admit, identify, openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
 import { Bank, type BankOptions } from './bank.ts'
@@ -281,6 +282,34 @@ describe('a channel', () => {
     await settled(party)
     expect(bank.channels.show(party.channel).status).toMatchObject({ by: 'client', index: 2 })
     expect(balances(party)).toEqual([94n, 6n])
+  })
+
+  /** Returns a channel whose window is over, once the bank's first attempt to settle it has ended in this way. */
+  async function unsettled(end: () => Promise<unknown>) {
+    const party = await agree({ windowMs: 1_000 })
+    await bank.openChannel(party)
+    await bank.channels.close(party.channel, party.byClient(2))
+    const submit = vi.spyOn(ChannelBook.prototype, 'submit').mockImplementation(end as never)
+    onTestFinished(() => submit.mockRestore())
+    await vi.waitFor(() => expect(logged).toContainEqual(expect.objectContaining({ kind: 'channel_unsettled' })), 5_000)
+    return { party, submit }
+  }
+
+  it('is settled at once by a bank that starts again after a refusal, as with a renewed certificate', async () => {
+    const refused = async () => ({ verdict: { refusal: 'certificate_dead' }, time: Date.now() })
+    const { party, submit } = await unsettled(refused)
+    submit.mockRestore()
+    await reopen()
+    await settled(party)
+  })
+
+  it('is not asked about without pause if validators turn the bank away', async () => {
+    const { party, submit } = await unsettled(() => Promise.reject(new MupibError('certificate_dead', 'for good')))
+    await vi.waitFor(() => expect(bank.channels.show(party.channel).due).toBeGreaterThan(Date.now()))
+    expect(submit).toHaveBeenCalledOnce()
+    submit.mockRestore()
+    await reopen()
+    await settled(party)
   })
 })
 

@@ -66,7 +66,9 @@ export class Channels implements ChannelOwner {
     this.#isRecovered = channels.isRecovered()
     await this.book.resume(await this.#client.height())
     await this.#context.books.run(() => this.settleLost())
-    for await (const { channel } of channels.due()) if (!channels.file(channel)!.status) void this.#ask(channel)
+    // what was refused before this start may be taken now, as under a renewed certificate
+    for await (const { channel } of channels.due())
+      if ((channels.file(channel)!.status?.windowEnd ?? 0) < Date.now()) void this.#ask(channel)
     await this.#alarm.set()
   }
 
@@ -267,16 +269,29 @@ export class Channels implements ChannelOwner {
   /** Asks the ledger about a channel: settles it because its time is over, or proves that it never opened. */
   async #ask(channel: Digest): Promise<void> {
     this.#asking.add(channel)
+    let file: ChannelFile | undefined
     try {
-      const file = this.#context.channels.file(channel)!
+      file = this.#context.channels.file(channel)!
       await (file.status ? this.#settle(channel) : this.#open(file))
     } catch (error) {
       const code = error instanceof MupibError ? error.code : 'bug'
-      if (!this.#isStopped) this.#context.log({ kind: 'channel_unsettled', channel, code })
+      if (this.#isStopped) return
+      this.#context.log({ kind: 'channel_unsettled', channel, code })
+      if (file) await this.#putOff(file).catch(() => {})
     } finally {
       this.#asking.delete(channel)
       if (!this.#isStopped) await this.#alarm.set().catch(() => {})
     }
+  }
+
+  /** Validators can turn a record away without a certified refusal. Its channel would then be due again at once. */
+  #putOff({ channel, due }: ChannelFile): Promise<void> {
+    return this.#context.books.run(async () => {
+      const before = this.#context.channels.file(channel)!
+      if (before.due !== due) return
+      const file = { ...before, due: askAgainAt(before, 0, Date.now()) }
+      await this.#context.write(this.#context.channels.putFile(file, before))
+    })
   }
 
   /** Stops following the ledger. Resolves once nothing is being written any more. */
