@@ -74,30 +74,30 @@ describe('slow links', () => {
 
 /** A seed that brings each bug out, and the rule that it breaks. */
 const found: Readonly<Record<string, readonly [number, string]>> = {
-  'quorum-one-short': [72, 'I1'],
+  'quorum-one-short': [13, 'I1'],
   'vote-not-persisted': [3, 'I7'],
   'proposal-not-persisted': [3, 'I7'],
   'journal-unsynced': [4, 'I7'],
   'body-not-persisted': [1, 'I9'],
-  'state-ahead-of-journal': [5, 'bug'],
-  'gaps-not-checked': [39, 'I9'],
+  'state-ahead-of-journal': [50, 'bug'],
+  'gaps-not-checked': [27, 'I9'],
   'parent-not-checked': [63, 'I9'],
   'outcome-not-compared': [1, 'I5'],
-  'nullify-and-finalize': [13, 'I7'],
-  'notarize-twice': [14, 'I7'],
-  'held-votes-not-asked': [63, 'I7'],
+  'nullify-and-finalize': [1, 'I7'],
+  'notarize-twice': [8, 'I7'],
+  'held-votes-not-asked': [42, 'I7'],
   'nullify-without-repeat': [2, 'I9'],
   'late-notarization-ignored': [18, 'I9'],
   'timeout-fixed': [1, 'I9'],
-  'fetch-pinned': [84, 'I9'],
+  'fetch-pinned': [86, 'I9'],
   'records-not-announced': [4, 'I9'],
   'certificates-unverified': [1, 'I7'],
-  'catch-up-unverified': [22, 'bug'],
-  'successors-wait-forever': [15, 'bug'],
+  'catch-up-unverified': [61, 'bug'],
+  'successors-wait-forever': [22, 'bug'],
   'refused-of-another-sequence': [2215, 'bug'],
-  'refused-proposed-again': [153, 'bug'],
-  'waiting-not-reconsidered': [2428, 'I9'],
-  'fetched-predecessor-missed': [17, 'bug'],
+  'refused-proposed-again': [55, 'bug'],
+  'waiting-not-reconsidered': [2549, 'I9'],
+  'fetched-predecessor-missed': [5, 'bug'],
 }
 
 describe('planted bugs are found', () => {
@@ -124,11 +124,11 @@ test('a seed gives one trace, on every machine, whether it is printed or not', a
   // Rewritten with `-u` when what a seed draws or what validators do has changed, never for another reason.
   expect(traces).toMatchInlineSnapshot(`
     [
-      "562a4c51",
-      "f69f54ae",
-      "d076ff64",
+      "82c64e21",
+      "37f5e5d3",
+      "d71451c9",
       "7883b6d7",
-      "76cd5ba9",
+      "37cb2101",
     ]
   `)
 })
