@@ -147,11 +147,8 @@ describe('withdrawing', () => {
     expect([wallet.book.openEntries, world.moneyOf(wallet)]).toEqual([[], 10n])
   })
 
-  it('pays once for an order whose answer was lost together with the store of the bank', async () => {
-    const { world } = await setUp({ idleMs: 100 })
-    const wallet = await world.wallet('alice', 10)
-    await world.restartBank(keepCopy)
-    await wallet.withdraw(3)
+  /** The bank fills an order of three tokens, stops before it answers, and recovers from its old copy. */
+  async function loseFilledOrder(world: PartyWorld, wallet: Wallet): Promise<void> {
     const issue = world.bank.issueFinal.bind(world.bank)
     vi.spyOn(world.bank, 'issueFinal').mockImplementation(async order => {
       await issue(order)
@@ -159,6 +156,14 @@ describe('withdrawing', () => {
     })
     await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
     await world.restartBank(restoreCopy, true)
+  }
+
+  it('pays once for an order whose answer was lost together with the store of the bank', async () => {
+    const { world } = await setUp({ idleMs: 100 })
+    const wallet = await world.wallet('alice', 10)
+    await world.restartBank(keepCopy)
+    await wallet.withdraw(3)
+    await loseFilledOrder(world, wallet)
     // it may die after any write
     const write = wallet.book.store.write.bind(wallet.book.store)
     const openAtWrites: number[] = []
@@ -176,13 +181,7 @@ describe('withdrawing', () => {
     const { world } = await setUp({ idleMs: 100 })
     await world.restartBank(keepCopy)
     const wallet = await world.wallet('alice', 10)
-    const issue = world.bank.issueFinal.bind(world.bank)
-    vi.spyOn(world.bank, 'issueFinal').mockImplementation(async order => {
-      await issue(order)
-      throw new MupibError('stopped', 'the bank stops')
-    })
-    await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
-    await world.restartBank(restoreCopy, true)
+    await loseFilledOrder(world, wallet)
     expect((await wallet.recover()).outcomes).toMatchObject([{ problem: { code: 'no_account' } }])
     await expect(wallet.withdraw(1)).rejects.toMatchObject({ code: 'no_account' })
     await openAccount(world.bank, world.net, 'user', 'alice', 10)

@@ -118,7 +118,8 @@ describe('requests', () => {
     expect((await requests.request(to, numbered(1), { ...generous, maxResponseBytes: 1_001 })).byteLength).toBe(1_001)
   })
 
-  it('do not take a larger answer from a peer that sends it nevertheless', async () => {
+  /** Connects a node to a peer that sends these answers to each request. */
+  async function withLiar(...answers: Uint8Array[]) {
     const admitted = validators(2)
     const asker = await createNode(1, admitted, async () => new Uint8Array(1))
     const liar = await createTestHost(2, admitted)
@@ -127,35 +128,27 @@ describe('requests', () => {
         frameBytesMax: 1_000_000,
         queueBytesMax: 1_000_000,
         queueFramesMax: 10,
-        // the id, the kind of an answer, and far too much
-        onFrame: frame => void stream.send(Uint8Array.of(...frame.subarray(0, 4), 1, ...new Uint8Array(5_000))),
-      })
-    })
-    await liar.host.start()
-    await asker.host.dial(liar.host.peerId, liar.host.multiaddrs())
-    await until(() => asker.requests.reachablePeers().length === 1)
-    const answer = asker.requests.request(liar.host.peerId, numbered(1), { ...generous, maxResponseBytes: 100 })
-    await expect(answer).rejects.toMatchObject({ code: 'too_large' })
-    expect(asker.host.score.points(liar.host.peerId)).toBeGreaterThan(0)
-  })
-
-  it('have one answer each: a peer that sends more loses points', async () => {
-    const admitted = validators(2)
-    const asker = await createNode(1, admitted, async () => new Uint8Array(1))
-    const liar = await createTestHost(2, admitted)
-    await liar.host.handle(liar.host.protocol('fetch'), ['validator'], raw => {
-      const stream = new FramedStream(raw, {
-        frameBytesMax: 1_000,
-        queueBytesMax: 1_000,
-        queueFramesMax: 10,
         onFrame(frame) {
-          for (const answer of [1, 2]) stream.send(Uint8Array.of(...frame.subarray(0, 4), 1, answer))
+          // the id, and the kind of an answer
+          for (const answer of answers) stream.send(Uint8Array.of(...frame.subarray(0, 4), 1, ...answer))
         },
       })
     })
     await liar.host.start()
     await asker.host.dial(liar.host.peerId, liar.host.multiaddrs())
     await until(() => asker.requests.reachablePeers().length === 1)
+    return { asker, liar }
+  }
+
+  it('do not take a larger answer from a peer that sends it nevertheless', async () => {
+    const { asker, liar } = await withLiar(new Uint8Array(5_000))
+    const answer = asker.requests.request(liar.host.peerId, numbered(1), { ...generous, maxResponseBytes: 100 })
+    await expect(answer).rejects.toMatchObject({ code: 'too_large' })
+    expect(asker.host.score.points(liar.host.peerId)).toBeGreaterThan(0)
+  })
+
+  it('have one answer each: a peer that sends more loses points', async () => {
+    const { asker, liar } = await withLiar(Uint8Array.of(1), Uint8Array.of(2))
     expect(await asker.requests.request(liar.host.peerId, numbered(1), generous)).toEqual(Uint8Array.of(1))
     await until(() => asker.host.score.points(liar.host.peerId) > 0)
   })
