@@ -13,30 +13,53 @@ import { openVendorHome } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
 import { channelLimits } from './limits.ts'
 import { ChannelLedger } from './relays.ts'
-import type { CertifiedStatus } from './store.ts'
 import { WalletChannels } from './wallet-channels.ts'
 
-it('lets no relay keep a vendor busy with news', async () => {
+const relay = { name: 'auditor', role: 'auditor' } as const
+
+/** Returns a vendor's way to the ledger, through an auditor whose news are what `page` returns. */
+async function hearing(page: () => object): Promise<ChannelLedger> {
   const world = await PartyWorld.start()
   onTestFinished(() => world.close())
   const auditor = openAuditorHome(writeHome(world.net, 'auditor'))
   const server = createServer({ identity: identityOf(auditor), checks: new CertificateChecks(auditor.roots) })
-  let count = 10_000
-  server.get('/channels', { config: { access: ['vendor'] } }, () => ({ height: 1, channels: Array(count).fill({}) }))
+  server.get('/channels', { config: { access: ['vendor'] } }, page)
   await world.serve('auditor', server)
   const vendor = openVendorHome(await writePartyHome(world.net, 'vendor', 'kiosk', {}))
-  const ledger = new ChannelLedger(vendor, 'bank', ['auditor'], new AbortController().signal)
+  return new ChannelLedger(vendor, 'bank', ['auditor'], new AbortController().signal)
+}
+
+it('lets no relay keep a vendor busy with news', async () => {
+  let count = 10_000
+  const ledger = await hearing(() => ({ height: 1, channels: Array(count).fill({}) }))
   const work: string[] = []
   vi.spyOn(ledger, 'read').mockImplementation(() => {
     work.push('proof')
     setImmediate(() => work.push('other'))
-    return {} as CertifiedStatus
+    return {} as never
   })
 
-  await expect(ledger.news({ name: 'auditor', role: 'auditor' }, 0)).rejects.toMatchObject({ code: 'too_large' })
+  await expect(ledger.news(relay, 0)).rejects.toMatchObject({ code: 'too_large' })
   count = channelLimits.turnProofs + 1
-  await ledger.news({ name: 'auditor', role: 'auditor' }, 0)
+  await ledger.news(relay, 0)
   expect([work.indexOf('other'), work.lastIndexOf('proof')]).toEqual([count - 1, 2 * (count - 1)])
+})
+
+it('takes a relay for idle unless each of its proofs is new, and within the heights that it covers', async () => {
+  let page = {}
+  const ledger = await hearing(() => page)
+  vi.spyOn(ledger, 'read').mockImplementation(
+    height => ({ height, answer: { recordLeaf: Uint8Array.of(Number(height)) } }) as never,
+  )
+  const isIdle = async (height: number, proved: number[]): Promise<boolean> => {
+    page = { height, channels: proved.map(answer => ({ answer })) }
+    return (await ledger.news(relay, 5)).isIdle
+  }
+
+  expect(await isIdle(7, [6, 7])).toBe(false)
+  for (const proved of [[], [5, 6], [6, 6], [6, 8]]) expect(await isIdle(7, proved), String(proved)).toBe(true)
+  page = { height: 0, channels: [] }
+  expect(await ledger.news(relay, 5)).toMatchObject({ height: 5 })
 })
 
 it('a client whose bank and auditor are away hears another auditor under its admitted new key', async () => {

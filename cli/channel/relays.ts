@@ -14,7 +14,7 @@ import { decodeRecordAnswer, encodeRecordAnswer } from '../../proto/wire/codec.t
 import { identityOf, type MemberRole, type PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { firstAnswer } from '../shared/first-answer.ts'
-import { replyBytes, signedCall } from '../shared/http.ts'
+import { longPollMsMin, replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import type { MemberNews } from '../shared/member-news.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -32,7 +32,12 @@ export interface ChannelNews {
   /** This answer and earlier ones cover everything up to this height. */
   readonly height: number
   readonly statuses: readonly CertifiedStatus[]
+  /** The relay repeated itself, or did not wait although it had nothing to tell. Pause before asking it again. */
+  readonly isIdle: boolean
 }
+
+/** A status with the height of the block that made it. */
+type DatedStatus = CertifiedStatus & { readonly height: number }
 
 /** A party's reputation at its bank. */
 export interface Reputation {
@@ -111,12 +116,12 @@ export class ChannelLedger {
   }
 
   /** Verifies a certified answer received from somebody. Throws `malformed`, `bad_proof`. */
-  read(text: unknown): CertifiedStatus {
+  read(text: unknown): DatedStatus {
     if (typeof text !== 'string') throw new MupibError('bad_proof', 'an answer without the ledger’s word')
     const answer = decodeRecordAnswer(fromHex(text))
-    const { verdict } = verifyAnswer(answer, this.#home.network, this.#keys)
+    const { verdict, height } = verifyAnswer(answer, this.#home.network, this.#keys)
     if (!verdict.channel) throw new MupibError('bad_proof', 'the ledger certified nothing of a channel here')
-    return { status: verdict.channel, answer }
+    return { status: verdict.channel, answer, height }
   }
 
   #readOf(channel: Digest, text: unknown): CertifiedStatus {
@@ -183,6 +188,7 @@ export class ChannelLedger {
 
   /** Returns what happened to the caller's channels above a height. If nothing did, waits for about half a minute. */
   async news(relay: Relay, after: number): Promise<ChannelNews> {
+    const askedAt = performance.now()
     const reply = await this.#call<{ readonly height?: unknown; readonly channels?: readonly ChannelReply[] }>(
       relay,
       'GET',
@@ -192,14 +198,19 @@ export class ChannelLedger {
       throw new MupibError('malformed', `${relay.name} does not tell of channels`)
     if (reply.channels.length > newsMax)
       throw new MupibError('too_large', `${relay.name} tells of ${reply.channels.length} channels at once`)
-    const statuses: CertifiedStatus[] = []
+    const statuses: DatedStatus[] = []
     for (const { answer } of reply.channels) {
       // a relay can repeat proofs without end, and the news of others must be heard meanwhile
       if (statuses.length > 0 && statuses.length % channelLimits.turnProofs === 0)
         await new Promise(resolve => setImmediate(resolve))
       statuses.push(this.read(answer))
     }
-    return { height: Number(reply.height), statuses }
+    const height = Math.max(after, Number(reply.height))
+    const fresh = new Set(
+      statuses.flatMap(one => (after < one.height && one.height <= height ? [toHex(one.answer.recordLeaf)] : [])),
+    )
+    const isIdle = statuses.length > 0 ? fresh.size < statuses.length : performance.now() - askedAt < longPollMsMin
+    return { height, statuses, isIdle }
   }
 
   /** Returns a party's reputation at the bank. Throws `no_account`. */

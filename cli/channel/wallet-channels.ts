@@ -1,5 +1,6 @@
 // A user's channels: opened at the bank, paid from over a stream to the vendor, closed on the ledger. They are stored
 // in the wallet's folder `channels`, separate from its tokens.
+import { createBackoff } from '../../node/p2p/backoff.ts'
 import { abandon } from '../../node/shut-down.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import {
@@ -76,9 +77,11 @@ export class WalletChannels {
   readonly ledger: ChannelLedger
   readonly #parties: Counterparties
   readonly #news: MemberNews
+  readonly #ending: AbortSignal
 
   private constructor(home: WalletHome, store: ChannelStore, news: MemberNews, ending: AbortSignal) {
     this.#news = news
+    this.#ending = ending
     this.home = home
     this.store = store
     const auditors = home.members.all('auditor').flatMap(({ name, hasEnded }) => (hasEnded ? [] : [name]))
@@ -235,11 +238,14 @@ export class WalletChannels {
   /** Waits until the ledger has settled a channel. Throws `stopped`, `unreachable`. */
   async settled(channel: Digest): Promise<ChannelStatus> {
     const bank = this.ledger.bankOf(this.terms(channel))
+    const backoff = createBackoff({ firstMs: 200, capMs: 5_000 })
     let height = this.store.toldHeight(bank.name)
     for (;;) {
       const status = await this.ask(channel)
       if (status.state === 'settled') return status
-      height = (await this.ledger.news(bank, height)).height
+      const told = await this.ledger.news(bank, height)
+      height = told.height
+      if (told.isIdle) await backoff.pause(this.#ending)
     }
   }
 

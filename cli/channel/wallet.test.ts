@@ -359,6 +359,21 @@ describe('a channel of a wallet', () => {
     expect(await pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n })
   })
 
+  it('is asked about with pauses, by vendor and client, while relays have nothing new', async () => {
+    const pair = await Pair.start()
+    const askedAt = new Map<ChannelLedger, number[]>()
+    vi.spyOn(ChannelLedger.prototype, 'news').mockImplementation(async function (this: ChannelLedger, { role }) {
+      if (role === 'bank') askedAt.set(this, [...(askedAt.get(this) ?? []), performance.now()])
+      await new Promise(resolve => setImmediate(resolve))
+      return { height: 0, statuses: [], isIdle: true }
+    })
+    const channel = await pair.open(100, { windowMs: 3_000 })
+    await closeChannel(pair.whose, channel, { alone: true, wait: true })
+    const pauses = [...askedAt.values()].flatMap(times => times.slice(1).map((time, i) => time - times[i]!))
+    expect(askedAt.size).toBe(2)
+    expect(Math.min(...pauses)).toBeGreaterThan(90)
+  })
+
   it('is ended by the client alone without waiting for a vendor that answers once and then stalls', async () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)
