@@ -8,6 +8,7 @@ import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { toMupibError } from '../shared/errors.ts'
+import { statOf } from '../shared/files.ts'
 import { percentile, rounded } from '../shared/statistics.ts'
 import { atMost } from '../shared/timers.ts'
 import { ChannelClient, type Unit } from './client.ts'
@@ -74,7 +75,8 @@ export async function payIn(
   const { ahead, out } = options
   // aborts if the channel is settled or expires, or if what is delivered cannot be written
   const over = new AbortController()
-  const file = out === undefined ? undefined : await openUnits(out, chunkBytes, error => over.abort(error))
+  const { made } = await channels.shown(channel)
+  const file = out === undefined ? undefined : await openUnits(out, chunkBytes, made, error => over.abort(error))
   let onUnit = (): void => {}
   const connection = await ChannelConnection.open(channels, channel, multiaddrs, {
     ahead,
@@ -250,16 +252,20 @@ interface UnitFile {
 }
 
 /**
- * Creates a file for the pieces that a vendor sells, each at its position, so a repeated piece does no harm.
- * `onFailure` is called as soon as one cannot be written, and `close` throws that error. Throws `usage`,
- * `permission`.
+ * Opens a file for the pieces that a vendor sells, each at its position, so a repeated piece does no harm. A file that
+ * is longer than the pieces `made` so far is some other file, and is refused. `onFailure` is called as soon as a piece
+ * cannot be written, and `close` throws that error. Throws `usage`, `permission`.
  */
 async function openUnits(
   out: string,
   chunkBytes: number | undefined,
+  made: number,
   onFailure: (error: unknown) => void,
 ): Promise<UnitFile> {
   if (chunkBytes === undefined) throw new MupibError('usage', 'this vendor sells no file', { hint: 'leave out --out' })
+  const found = statOf(out)
+  if (found?.isFile() && found.size > made * chunkBytes)
+    throw new MupibError('usage', `${out} holds more than this channel has paid for`, { hint: 'name another file' })
   const file = await open(out, constants.O_RDWR | constants.O_CREAT)
   const isOnDisk = (await file.stat()).isFile()
   const write = async (units: readonly Unit[]): Promise<void> => {

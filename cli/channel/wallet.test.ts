@@ -535,6 +535,7 @@ describe('a channel of a wallet', () => {
     })
     await pair.open(100, { payments: undefined })
     const out = `${pair.dir}/copy.pem`
+    await expect(pair.pay(7, { out: `${pair.dir}/certificate.pem` })).rejects.toMatchObject({ code: 'usage' })
     await pair.pay(7, { out })
     expect(await pair.pay(1_000, { out, ahead: 8 })).toMatchObject({ paid: pieces - 7, left: 0 })
     expect(fs.readFileSync(out)).toEqual(sold)
