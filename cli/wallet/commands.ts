@@ -28,9 +28,9 @@ const withWallet = async (
 ): Promise<void> => (await operationsModule()).withWallet(output.dir, user, work)
 
 /** Formats an entry as JSON, with the problem that stopped it, if any. */
-async function outcomeJson({ entry, problem }: Outcome): Promise<Record<string, unknown>> {
+async function outcomeJson({ entry, problem, isRefused }: Outcome): Promise<Record<string, unknown>> {
   const { entryView } = await entriesModule()
-  return { ...entryView(entry), ...(problem ? { problem: problem.toJSON() } : {}) }
+  return { ...entryView(entry), ...(isRefused && { state: 'refused' }), ...(problem && { problem: problem.toJSON() }) }
 }
 
 const shown = (result: Record<string, unknown>): string =>
@@ -199,13 +199,7 @@ function addRecover(user: Command): void {
     .does((output, options: UserOptions) =>
       withWallet(output, options, async wallet => {
         const { outcomes, problem } = await wallet.recover(true)
-        const open = new Set<unknown>(wallet.book.openEntries.map(({ number }) => number))
-        // the wallet has dropped an order that was refused for good
-        const rows = (await Promise.all(outcomes.map(outcomeJson))).map(row =>
-          row.kind === 'withdrawal' && row.state === 'open' && !open.has(row.number)
-            ? { ...row, state: 'refused' }
-            : row,
-        )
+        const rows = await Promise.all(outcomes.map(outcomeJson))
         const result = { entries: rows, balance: wallet.balance(), ...(problem ? { problem: problem.toJSON() } : {}) }
         output.result(
           result,

@@ -38,6 +38,8 @@ export interface WalletOptions {
 export interface Outcome<T extends Entry = Entry> {
   readonly entry: T
   readonly problem: MupibError | undefined
+  /** An order has failed for good, so the wallet has dropped it. */
+  readonly isRefused?: boolean
 }
 
 export class Wallet {
@@ -126,15 +128,16 @@ export class Wallet {
     const run = work()
       .then(
         done => ({ entry: done, problem: undefined }),
-        error => ({ entry: this.#latest(entry), problem: toMupibError(error) }),
+        error => this.#failed(entry, toMupibError(error)),
       )
       .finally(() => this.#busy.delete(entry.number))
     this.#busy.set(entry.number, run)
     return run
   }
 
-  #latest<T extends Entry>(entry: T): T {
-    return (this.book.openEntries.find(({ number }) => number === entry.number) as T | undefined) ?? entry
+  #failed<T extends Entry>(entry: T, problem: MupibError): Outcome<T> {
+    const open = this.book.openEntries.find(({ number }) => number === entry.number) as T | undefined
+    return { entry: open ?? entry, problem, isRefused: !open && entry.kind === 'withdrawal' }
   }
 
   /**
