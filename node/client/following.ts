@@ -1,4 +1,4 @@
-// Follows the ledger through up to 2f+1 validators at once. Their reports are merged and delivered in ledger order
+// Follows the ledger through up to 2f+1 validators at once. Their reports are merged and delivered block by block
 // once f+1 of them say that they have sent everything up to there, so a validator that omits something changes
 // nothing. If they stay too far apart for that, it follows all the others as well. One that is too far
 // ahead of them or of the follower is stopped, and following starts anew when its report is used up.

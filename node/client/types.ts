@@ -58,7 +58,8 @@ export interface LedgerClient {
   /** Head of one of the own streams, confirmed by f+1 validators (the highest number so confirmed). */
   sequenceHead(kind: RecordKind, user?: Uint8Array): Promise<SequenceHead>
   /**
-   * Verified answers of all final records of these kinds, in ledger order from a height on, until the signal aborts.
+   * Verified answers of all final records of these kinds, block by block from a height on, until the signal aborts.
+   * No proof fixes a record's place in its block, so do not rely on the order within one.
    * Whoever keeps the height of a batch after it has dealt with the batch may go on from the height after it. Throws
    * `stopped` when the client closes.
    */
