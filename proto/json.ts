@@ -66,11 +66,6 @@ export class JsonField {
     return value
   }
 
-  boolean(): boolean {
-    if (typeof this.value !== 'boolean') this.refuse('true or false')
-    return this.value
-  }
-
   oneOf<T extends string>(values: readonly T[]): T {
     for (const known of values) if (this.value === known) return known
     return this.refuse(`one of ${values.join(', ')}`)

@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { PackedPayments } from '../../proto/packed-payments.ts'
-import { type Publication, type SignedRecord, shareSignature } from '../../proto/records.ts'
+import { type Publication, type RecordKind, type SignedRecord, shareSignature } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import {
   alter,
@@ -25,7 +25,7 @@ import { blockLimits, executeBlock } from './execute.ts'
 import { checkForm } from './form.ts'
 import { MapDraft } from './map-draft.ts'
 import { signerKey } from './members.ts'
-import { headOf, listMembers, sequenceHead, sequenceOfRecord, sequenceOfSigner, tokenHistory } from './queries.ts'
+import { headOf, listMembers, sequenceOfRecord, sequenceOfSigner, tokenHistory } from './queries.ts'
 import { getRow, ledgerRow, memberRow, putRow, statePrefixes } from './rows.ts'
 
 function start() {
@@ -480,25 +480,22 @@ describe('queries', () => {
     expect(admit(world, block)).toBe('ready')
     world.run(block)
     expect(admit(world, block)).toEqual({ repeat: { height: 2, place: 0, refusal: undefined } })
-    expect(sequenceHead(world.draft, 'auditor', 'tokenBlock', publicKey)).toEqual({ number: 1, digest: block.digest })
-    expect(sequenceHead(world.draft, 'bank', 'publication')).toEqual({ number: 1, digest: publication.digest })
-    expect(sequenceHead(world.draft, 'bank', 'return')).toEqual({ number: 0, digest: zeroDigest })
-    expect(sequenceHead(world.draft, 'authority', 'revocation')).toEqual({ number: 0, digest: zeroDigest })
+    const head = (name: string, kind: RecordKind, user?: Uint8Array) => {
+      const sequence = sequenceOfSigner(world.draft, certificateOf(name).fingerprint, kind, user)
+      return sequence && headOf(world.draft, sequence)
+    }
+    expect(head('auditor', 'tokenBlock', publicKey)).toEqual({ number: 1, digest: block.digest })
+    expect(head('bank', 'publication')).toEqual({ number: 1, digest: publication.digest })
+    expect(head('bank', 'return')).toEqual({ number: 0, digest: zeroDigest })
+    expect(head('authority', 'revocation')).toEqual({ number: 0, digest: zeroDigest })
     for (const nothing of [
-      sequenceHead(world.draft, 'auditor', 'publication'),
-      sequenceHead(world.draft, 'nobody', 'publication'),
-      sequenceHead(world.draft, 'validator-1', 'publication'),
-      sequenceHead(world.draft, 'auditor', 'tokenBlock'),
-      sequenceHead(world.draft, 'bank', 'publication', publicKey),
+      head('auditor', 'publication'),
+      head('nobody', 'publication'),
+      head('auditor', 'tokenBlock'),
+      head('bank', 'publication', publicKey),
     ])
       expect(nothing).toBeUndefined()
     expect(headOf(world.draft, sequenceOfRecord(world.draft, block)!)).toMatchObject({ number: 1 })
-    const { fingerprint } = certificateOf('auditor')
-    expect(sequenceOfSigner(world.draft, fingerprint, 'tokenBlock', publicKey)).toEqual(
-      sequenceOfRecord(world.draft, block),
-    )
-    expect(sequenceOfSigner(world.draft, fingerprint, 'tokenBlock', undefined)).toBeUndefined()
-    expect(sequenceOfSigner(world.draft, fingerprint, 'publication', undefined)).toBeUndefined()
     expect(userTrust(world.draft, publicKey)).toMatchObject({ blocks: 1, gamma: 1 })
     expect(userTrust(world.draft, keyOf('bob').publicKey)).toMatchObject({ blocks: 0, gamma: 0 })
   })

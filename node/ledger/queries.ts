@@ -5,17 +5,14 @@ import type { Digest } from '../../proto/hash.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import type { RecordKind, Role, SignedRecord } from '../../proto/records.ts'
 import { sequenceOf, signingRoles } from './admission.ts'
-import { authorityMember } from './members.ts'
 import { OpenPublication } from './publications.ts'
 import {
   certificateRow,
   getRow,
   ledgerRow,
   memberRow,
-  nameRow,
   type PublicationRow,
   publicationRow,
-  reserved,
   type Sequence,
   type SequenceHead,
   type SignedUse,
@@ -119,22 +116,4 @@ export function sequenceOfSigner(
 /** Returns a sequence as text, to use as a key in maps. */
 export function sequenceName({ kind, member, part }: Sequence): string {
   return part ? `${kind}/${member}/${toHex(part)}` : `${kind}/${member}`
-}
-
-/**
- * Returns the last record of a member's sequence by name (any name for the authority's kinds). Undefined if no such
- * member signs this kind, or if a token block's user is missing.
- */
-export function sequenceHead(
-  state: StateReader,
-  name: string,
-  kind: RecordKind,
-  user?: Uint8Array,
-): SequenceHead | undefined {
-  const roles = signingRoles[kind]
-  const member = roles.includes('authority') ? authorityMember : getRow(state, nameRow, name)
-  const role = member === undefined || member === reserved ? undefined : getRow(state, memberRow, member)?.role
-  if (member === undefined || role === undefined || !roles.includes(role)) return undefined
-  if ((kind === 'tokenBlock') !== (user !== undefined)) return undefined
-  return headOf(state, { kind, member, part: user })
 }
