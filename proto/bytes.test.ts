@@ -1,10 +1,19 @@
 // The canonical primitives: what is written can be read again, and has only one encoding.
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { bytesOfHex, fromBase64, fromHex, Reader, toBase64, toHex, Writer } from './bytes.ts'
+import { bytesEqual, bytesOfHex, fromBase64, fromHex, Reader, toBase64, toHex, Writer } from './bytes.ts'
 import { MupibError } from './errors.ts'
 
+it('takes the beginning of some bytes for other bytes', () => {
+  expect(bytesEqual(Uint8Array.of(1), Uint8Array.of(1, 2))).toBe(false)
+})
+
 describe('Writer', () => {
+  it('refuses an amount that 64 bits do not hold', () => {
+    for (const amount of [-1n, 2n ** 64n])
+      expect(() => new Writer().u64(amount)).toThrow('not an unsigned 64-bit number')
+  })
+
   it('keeps every field while its buffer grows, from any first capacity', () => {
     for (let capacity = 0; capacity < 70; capacity++) {
       const writer = new Writer(capacity)

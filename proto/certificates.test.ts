@@ -96,6 +96,15 @@ describe('refuses', () => {
     expect(() => checkIssuer(issued[0]!, [issued[1]!])).toThrow(expect.objectContaining(bad))
     expect(() => checkIssuer(issued[0]!, [])).toThrow(expect.objectContaining(bad))
   })
+  it('what a user issued, or the key of a root under another name', async () => {
+    const user = issued.find(({ role }) => role === 'user')!
+    const issuer = await createRootCertificate({ name: user.name, key: keyOf(user.name), ...validity })
+    const request = { issuer, issuerKey: keyOf(user.name), name: 'x', role: 'bank', ...validity } as const
+    const byUser = await issueCertificate({ ...request, publicKey: keyOf('x').publicKey })
+    expect(() => checkIssuer(byUser, [user])).toThrow('no root certificate issued')
+    const renamed = await createRootCertificate({ name: 'another', key: authority, ...validity })
+    expect(() => checkIssuer(user, [renamed])).toThrow('no root certificate issued')
+  })
   it('what is not valid at the time', () => {
     for (const at of [validity.notBefore - 1, validity.notAfter + 1])
       expect(() => checkIssuer(issued[0]!, [root], at)).toThrow(expect.objectContaining(bad))
@@ -141,6 +150,9 @@ describe('refuses', () => {
     ['170d323630313031', '170d323630323330', 'does not exist'],
     ['05616c696365', '05612c204f3d', 'is no name'],
     ['040403020780', '040403020284', 'with keyCertSign'],
+    ['a003020102', 'a003020101', 'not of version 3'],
+    ['300506032b6570', '300506032b6571', 'not of version 3 with Ed25519'],
+    ['060355040b130475736572', '060355040b130462616e6b', 'its subject is not'],
   ])('a field in which %s became %s: %s', async (before, after, why) => {
     const issuerKey = keyOf('authority')
     const issuer = await createRootCertificate({ name: 'authority', key: issuerKey, ...validity })

@@ -97,6 +97,21 @@ describe('limits', () => {
     const transactions = heading(5).fixed(new Uint8Array(32), 32).u8(0).u8(0).u16(0)
     code(signed(transactions.u16(limits.blockTransactions + 1))).toEqual({ code: 'too_large' })
   })
+  it('refuses a record without whole tokens, or with one of no group', () => {
+    const sample = <K extends RecordKind>(kind: K) =>
+      fc.sample(arbitraryRecords[kind], { numRuns: 1, seed: 1 })[0] as LedgerRecord & { kind: K }
+    const block = sample('tokenBlock')
+    const payment = block.transactions[0]!
+    const paying = (tokens: typeof payment.tokens) => ({ ...block, transactions: [{ ...payment, tokens }] })
+    for (const record of [
+      { ...sample('publication'), hashes: new Uint8Array(0) },
+      { ...sample('publication'), hashes: new Uint8Array(48) },
+      { ...block, transactions: [] },
+      paying([]),
+      paying([{ ...payment.tokens[0]!, group: block.groups.length }]),
+    ])
+      code(signRecord(record, key).bytes).toEqual({ code: 'malformed' })
+  })
   it('refuses what no record may say', () => {
     code(signed(heading(9))).toEqual({ code: 'unknown_kind' })
     const record = fc.sample(arbitraryRecords.revocation, { numRuns: 1, seed: 1 })[0]! as LedgerRecord & {
@@ -112,6 +127,7 @@ describe('limits', () => {
       expect(isName(name)).toBe(false)
       expect(decoded(decodeRecord, signRecord({ ...member, name }, key).bytes)).toHaveProperty('code')
     }
+    code(signRecord({ ...member, role: 'user' as never }, key).bytes).toEqual({ code: 'malformed' })
     expect(Object.values(roles)).toEqual([...new Set(Object.values(roles))])
   })
 })

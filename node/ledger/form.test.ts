@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import { type LedgerRecord, type Publication, type SignedRecord, signRecord } from '../../proto/records.ts'
+import { type LedgerRecord, type Publication, type Return, type SignedRecord, signRecord } from '../../proto/records.ts'
 import { certificateOf, keyOf, network, spend, startTime, tokenValue, World } from '../testing/ledger-state.ts'
 import { checkForm, compareGroups } from './form.ts'
 
@@ -79,6 +79,12 @@ describe('checkForm', () => {
     expect(faultOf(changed(samples().membership, parts))).toEqual(fault)
   })
 
+  it('refuses a return whose holder signed something else, such as a purchase', () => {
+    const signed = samples().return as SignedRecord<Return>
+    const payment = { ...signed.record.payment, information: network }
+    expect(faultOf(changed(signed, { payment }))).toEqual(['malformed', 'payment.information'])
+  })
+
   it('refuses terms outside the limits', () => {
     const { tokenBlock } = samples()
     const terms = (w0: number) => ({ terms: { w0, model: 'neutral', rounding: 'floor' } })
@@ -96,6 +102,8 @@ describe('checkForm', () => {
     expect(faultOf(changed(tokenBlock, { groups: [second, first] }))).toEqual(['malformed', 'groups'])
     expect(faultOf(changed(tokenBlock, { groups: [first, first] }))).toEqual(['malformed', 'groups'])
     expect(faultOf(changed(tokenBlock, { groups: [first, second, second] }))).toEqual(['malformed', 'groups'])
+    const unused = { ...second!, publication: second!.publication + 1 }
+    expect(() => checkForm(changed(tokenBlock, { groups: [first, second, unused] }), network)).toThrow('2 is not used')
     expect(faultOf(changed(tokenBlock, { groups: [first] }))).toEqual(['malformed', 'tokens'])
     expect(faultOf(changed(tokenBlock, { transactions: [] }))).toEqual(['malformed', 'transactions'])
     const [payment] = transactions

@@ -194,6 +194,13 @@ describe('quotas', () => {
     expect(mempool.full()).toEqual(new Map([[late.record.signer, room]]))
   })
 
+  it('refuse a client that has too many records pending, however small', () => {
+    const mempool = new Mempool()
+    const small = record('a', 'publication', 1, zeroDigest)
+    for (let i = 0; i < limits.poolRecordsPerClient; i++) mempool.add({ ...small, digest: `held ${i}` }, 's/a')
+    expect([mempool.size, mempool.add(small, 's/a')]).toEqual([limits.poolRecordsPerClient, 'full'])
+  })
+
   it('have nobody fetch again what they turned away, until half of the quota is free', () => {
     const mempool = new Mempool()
     const room = Math.floor(limits.poolBytesPerClient / 1_000_000)

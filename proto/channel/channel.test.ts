@@ -115,6 +115,10 @@ describe('a chain', () => {
     expect(checkClaim(terms, 1, chain[1]!.subarray(1))).toBe(false)
   })
 
+  it('proves no payment beyond the terms, even if the client has made it longer', () => {
+    expect(checkClaim({ ...terms, paymentsMax: 10 }, 11, chain[11]!)).toBe(false)
+  })
+
   it('is worth nothing in another channel, and its anchors are no values of it', () => {
     expect(checkClaim({ ...terms, nonce: new Uint8Array(32) }, 5, chain[5]!)).toBe(false)
     // if the terms contained w_1024 itself, it would be worth 1,024 payments

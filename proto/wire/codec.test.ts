@@ -261,6 +261,10 @@ describe('single values', () => {
     expect(
       decoded(decodeFetchResponse, encodeFetchResponse({ type: 'range', blocks: [block], proof: undefined })),
     ).toEqual(malformed)
+    // an outcome without its proof; votes without a view, and a proposal without one; kinds that repeat
+    for (const hex of [`22221220${zeroDigest}`, '2a03120101', '2a031a0101'])
+      expect(decoded(decodeFetchResponse, bytesOfHex(hex)), hex).toEqual(malformed)
+    expect(decoded(decodeClientFrame, bytesOfHex('420412020101'))).toEqual(malformed)
     // two messages in one frame
     expect(decoded(decodeConsensusFrame, bytesOfHex('0a0101120101'))).toEqual(malformed)
     expect(decoded(decodeConsensusFrame, new Uint8Array())).toEqual(malformed)
