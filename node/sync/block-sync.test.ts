@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest'
+import { decodeFinality, encodeFinality } from '../../proto/finality.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
@@ -59,6 +60,24 @@ async function catchUp(
   return blamed
 }
 
+type Range = Extract<FetchResponse, { type: 'range' }>
+
+/** Returns a run with other records in its first block. */
+const withRecords = (range: Range, records: Uint8Array[]): Range => ({
+  ...range,
+  blocks: range.blocks.with(0, { ...range.blocks[0]!, records }),
+})
+
+/** Returns a run whose certificate lacks a signature. */
+function withoutQuorum(range: Range): Range {
+  const { steps, certificate } = decodeFinality(range.proof!.finality)
+  const finality = encodeFinality({
+    steps,
+    certificate: { ...certificate, signatures: certificate.signatures.slice(1) },
+  })
+  return { ...range, proof: { ...range.proof!, finality } }
+}
+
 describe('catching up', () => {
   it.each([
     ['forgets the blocks of a run that fails half-way, since their records were not stored', false],
@@ -107,6 +126,23 @@ describe('catching up', () => {
     expect(await catchUp(behind, ahead, [liar, request => ahead.answer(request)])).toEqual([0])
     for (let height = 1; height <= 4; height++)
       expect(behind.home.chain.mustHave(height).block).toEqual(ahead.home.chain.mustHave(height).block)
+  })
+
+  it.each<[string, (range: Range, other: Uint8Array) => FetchResponse]>([
+    ['another type', () => ({ type: 'block', block: undefined })],
+    ['another record of the same signer', (range, other) => withRecords(range, [other])],
+    ['a record too few', range => withRecords(range, [])],
+    ['a block left out', range => ({ ...range, blocks: range.blocks.toSpliced(1, 1) })],
+    ['a block that the proof is not about', range => ({ ...range, blocks: range.blocks.slice(0, -1) })],
+    ['a certificate without a quorum', withoutQuorum],
+  ])('executes nothing of an answer with %s', async (_, bend) => {
+    const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+    for (let i = 0; i < 3; i++) await ahead.extend([ahead.publication(1)])
+    await ahead.finalize()
+    const liar: Peer = async request => bend((await ahead.answer(request)) as Range, ahead.publication(1).bytes)
+    const follow = vi.spyOn(behind.executor, 'follow')
+    expect(await catchUp(behind, ahead, [liar, request => ahead.answer(request)])).toEqual([0])
+    expect(follow).toHaveBeenCalledTimes(3)
   })
 
   it('executes nothing of a run that is longer than asked for, but takes one block of any size', async () => {

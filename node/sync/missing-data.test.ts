@@ -1,9 +1,20 @@
-import { expect, it, onTestFinished, vi } from 'vitest'
-import type { Block } from '../../proto/chain.ts'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import {
+  type Block,
+  createBlock,
+  encodeBlock,
+  encodeProposal,
+  encodeQuorumCertificate,
+  encodeVote,
+  signProposal,
+  signVote,
+} from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import { testGenesis } from '../../proto/testing/fixtures.ts'
+import { certify, digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
+import type { FetchResponse } from '../../proto/wire/codec.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
+import { SignatureVerifier } from '../replica/signatures.ts'
 import { until, workFor } from '../testing/p2p.ts'
 import { Fetcher } from './fetcher.ts'
 import { MissingData, type MissingDataPorts } from './missing-data.ts'
@@ -73,4 +84,62 @@ it.each([
   } as unknown as MissingDataPorts).fetchRecords({ header: { view: 1 } } as Block, [...missing])
   await new Promise(resolve => setImmediate(resolve))
   expect(asked).toBe(expected)
+})
+
+describe('the core of validator 1', () => {
+  const network = digestOfName('network')
+  const key = (index: number) => keyOf(`validator-${index}`)
+  const nullify = (view: number) => ({ kind: 'nullify', view, digest: zeroDigest, outcome: zeroDigest }) as const
+  const block = (view: number, of = network): Block =>
+    createBlock({ network: of, height: 1, view, parent: zeroDigest, parentOutcome: zeroDigest, time: 1 }, [])
+  const certificates = (...signers: number[][]): FetchResponse => ({
+    type: 'certificates',
+    certificates: signers.map(those => encodeQuorumCertificate(certify(network, nullify(5), those))),
+  })
+  const vote = (view: number, signer: number, by = signer) =>
+    encodeVote(signVote(network, nullify(view), signer, key(by)))
+  const proposal = (block: Block, by: number) =>
+    encodeProposal({
+      block,
+      signature: signProposal(network, block, key(by)),
+      parentCertificate: undefined,
+      nullifications: [],
+    })
+  const held = (view: number, votes: Uint8Array[], proposal?: Uint8Array): FetchResponse => ({
+    type: 'heldVotes',
+    held: { view, votes, proposal },
+  })
+
+  it.each<[string, FetchResponse, boolean]>([
+    ['the block that it asked for', { type: 'block', block: encodeBlock(block(5)) }, true],
+    ['another block', { type: 'block', block: encodeBlock(block(6)) }, false],
+    ['a certificate', certificates([0, 1, 2]), true],
+    ['a certificate without a quorum, after a good one', certificates([0, 1, 2], [0, 1]), false],
+    ['its own vote and proposal', held(5, [vote(5, 1)], proposal(block(5), 1)), true],
+    ["another validator's vote as its own", held(5, [vote(5, 2)]), false],
+    ['a forged vote', held(5, [vote(5, 1, 2)]), false],
+    ['its vote of an earlier view', held(9, [vote(5, 1)]), false],
+    ['its proposal of an earlier view', held(9, [], proposal(block(5), 1)), false],
+    ["another leader's proposal", held(6, [], proposal(block(6), 2)), false],
+    ['a forged proposal', held(5, [], proposal(block(5), 2)), false],
+    ['its proposal for another network', held(5, [], proposal(block(5, zeroDigest), 1)), false],
+  ])('is given only what is true, and a liar is blamed: %s', async (_, response, isTrue) => {
+    const [pushFrom, blame, pursue] = [vi.fn(), vi.fn(), vi.fn<Fetcher['pursue']>()]
+    const keys = [0, 1, 2, 3].map(index => key(index).publicKey)
+    const missing = new MissingData({
+      genesis: { validators: keys },
+      self: 1,
+      machine: { isWanted: () => true },
+      signatures: new SignatureVerifier(network, keys),
+      fetcher: { pursue },
+      pushFrom,
+      blame,
+    } as unknown as MissingDataPorts)
+    if (response.type === 'block') missing.fetchBlock(block(5).digest)
+    else if (response.type === 'certificates') missing.fetchCertificate(5)
+    else missing.askHeldVotes()
+    const attempt = pursue.mock.calls[0]![4]
+    await attempt(0, response)
+    expect([pushFrom.mock.calls.length, blame.mock.calls.length]).toEqual(isTrue ? [1, 0] : [0, 1])
+  })
 })
