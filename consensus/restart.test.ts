@@ -47,6 +47,12 @@ describe('8a: nothing is signed before q−1 others told what they hold', () => 
     expect(votesIn([...lone.log, ...lone.wait(20 * timeoutMs)])).toEqual([])
   })
 
+  test('neither proposes nor joins others in giving up meanwhile', () => {
+    const lone = new Lone({ self: 1, mayNotSignYet: true })
+    expect(only(lone.work(1), 'build')).toEqual([])
+    expect(votesIn([...lone.vote(2, 'nullify', 1), ...lone.vote(3, 'nullify', 1)])).toEqual([])
+  })
+
   test('q−1 distinct others count, an empty answer too, a second answer of one does not', () => {
     const lone = new Lone({ mayNotSignYet: true })
     lone.propose(one)

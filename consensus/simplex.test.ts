@@ -169,6 +169,25 @@ describe('rule 2: propose', () => {
     expect(only(joined.work(1), 'build')).toEqual([])
   })
 
+  test.each<[string, (lone: Lone) => unknown]>([
+    ['its own Nullify', lone => lone.wait(timeoutMs)],
+    [
+      'the news that its key has signed what the journal lacks',
+      lone => lone.feed({ type: 'heldVotes', from: 2, held: { view: 1, votes: [], proposal: proposal(empty) } }),
+    ],
+  ])('not if the records come only after %s', (_, meanwhile) => {
+    const lone = leader()
+    expect(only(lone.work(1), 'build')).toHaveLength(1)
+    meanwhile(lone)
+    expect(proposalsIn(lone.feed({ type: 'built', view: 1, parent: genesis.block.digest, records: [] }))).toEqual([])
+  })
+
+  test('not with records that were chosen for another parent, and the request stands', () => {
+    const lone = leader()
+    lone.work(1)
+    expect(lone.feed({ type: 'built', view: 1, parent: empty.digest, records: [] })).toEqual([])
+  })
+
   test('a: on the newest notarized parent, with the nullification of every view between', () => {
     const lone = new Lone({ self: 3 })
     lone.propose(one)
@@ -664,6 +683,9 @@ describe('rule 7: a finalization', () => {
     expect(only(effects, 'abandon')).toEqual([{ type: 'abandon', digests: [empty.digest] }])
     expect(votesIn(effects)).toEqual(['notarize 3'])
     expect(lone.feed({ type: 'advanced', tip, certificate: certificate('finalize', two) })).toEqual([])
+    const earlier = { block: one, outcome: toyOutcome(one) }
+    lone.feed({ type: 'advanced', tip: earlier, certificate: certificate('finalize', one) })
+    expect(lone.core.final.block).toBe(two)
   })
 
   test('blocks beside the final one are abandoned, with all that stands on them', () => {
