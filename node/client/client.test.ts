@@ -468,6 +468,24 @@ describe('sequenceHead', () => {
       return frame.type === 'querySequence'
     }
     expect((await client.sequenceHead('return')).number).toBe(0)
+    // and of the number that is claimed
+    net.validators[2]!.script = (frame, reply) => {
+      if (frame.type === 'querySequence') reply({ type: 'sequenceHead', number: 2, digest: record.digest })
+      return frame.type === 'querySequence'
+    }
+    expect((await client.sequenceHead('publication')).number).toBe(0)
+  })
+
+  it('is asked for again while no f+1 validators agree', async () => {
+    const { net, client } = await setUp()
+    for (const [number, validator] of net.validators.entries())
+      validator.script = (frame, reply) => {
+        if (frame.type !== 'querySequence') return false
+        reply({ type: 'sequenceHead', number: number + 1, digest: zeroDigest })
+        validator.script = () => false
+        return true
+      }
+    expect(await client.sequenceHead('publication')).toEqual({ number: 0, digest: zeroDigest })
   })
 
   it('is one that the first to answer can prove, although a quorum then names an older', async () => {

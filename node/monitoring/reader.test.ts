@@ -28,3 +28,20 @@ it("shows a channel's record with its amounts", async () => {
   await net.reach((await (await net.client('bank')).submit(signed)).height)
   expect(await net.get(0, `/records/${signed.digest}`)).toMatchObject({ channel: { paid: '0', returned: '0' } })
 })
+
+it('shows who consumed a token, and refuses names that are none', async () => {
+  net = await TestNetwork.create({ validators: 1 })
+  await net.start(0)
+  const { signed, tokens } = new Hand(net, 'bank').publication(1, 'ann')
+  await (await net.client('bank')).submit(signed)
+  const block = new Hand(net, 'auditor').block('ann', [tokens])
+  const { height } = await (await net.client('auditor')).submit(block)
+  await net.reach(height)
+  expect(await net.get(0, '/tokens/bank-1-0')).toMatchObject({
+    state: 'consumed',
+    consumed: { record: block.digest, by: 'auditor', height, transaction: 0 },
+  })
+  const pages = ['/tokens/bank', '/records/ab', '/tokens/auditor-1-0']
+  const replies = await Promise.all(pages.map(page => fetch(`${net.validator(0).http}${page}`)))
+  expect(replies.map(({ status }) => status)).toEqual([400, 400, 404])
+})

@@ -11,8 +11,10 @@ import {
   validators,
   workFor,
 } from '../testing/p2p.ts'
+import { withResolvers } from '../with-resolvers.ts'
 import { createGossip, type Gossip } from './gossip.ts'
 import type { PeerRole } from './host.ts'
+import { networkLimits } from './limits.ts'
 import { createRedialer } from './redial.ts'
 
 interface Node extends TestHost {
@@ -110,6 +112,29 @@ describe('gossip', () => {
     expect(b.received.every(({ topic, bytes }) => topic === 'blocks' && bytes[0] === 1)).toBe(true)
     expect(b.host.score.points(a.host.peerId)).toBeGreaterThan(0)
     expect(b.events.some(event => event.kind === 'gossip_validator_failed')).toBe(true)
+  })
+
+  it('ignores messages while too much waits for its check, and takes them again afterwards', async () => {
+    const [a, b] = (await network(2)) as [Node, Node]
+    const { promise: checked, resolve } = withResolvers<'accept'>()
+    const bytes = 1024 * 1024
+    const most = networkLimits.gossipValidatingBytes / bytes
+    let waiting = 0
+    b.gossip.setValidator('blocks', () => {
+      waiting += 1
+      return checked
+    })
+    let number = 0
+    await until(() => {
+      a.gossip.publish('blocks', numbered(number++, bytes))
+      return b.gossip.counts().overloaded > 0
+    })
+    expect(waiting).toBe(most)
+    resolve('accept')
+    await until(() => {
+      a.gossip.publish('blocks', numbered(number++))
+      return waiting > most
+    })
   })
 
   it('stops although a peer does not read what is queued for it', async () => {

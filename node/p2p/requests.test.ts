@@ -218,11 +218,14 @@ describe('requests', () => {
   })
 
   it('cannot be made by clients, and malformed ones cost points', async () => {
-    const admitted = admit({ 1: 'validator', 2: 'auditor', 3: 'validator' })
+    const admitted = admit({ 1: 'validator', 2: 'auditor', 3: 'validator', 4: 'validator' })
     const server = await createNode(1, admitted, async (_peerId, request) => request)
+    const tooLarge = Buffer.alloc(4 + 9 + networkLimits.requestBytes + 1)
+    tooLarge.writeUInt32BE(tooLarge.length - 4)
     for (const [number, bytes] of [
       [2, Uint8Array.of(0, 0, 0, 9, 0, 0, 0, 1, 0, 0, 0, 0, 9)],
       [3, Uint8Array.of(0, 0, 0, 2, 1, 1)],
+      [4, tooLarge],
     ] as const) {
       const client = await createTestHost(number, admitted)
       await client.host.start()

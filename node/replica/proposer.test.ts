@@ -145,6 +145,17 @@ it('a record that costs more checks than was expected keeps no claim out of a pr
   expect(proposed).toEqual([claimed.digest])
 })
 
+it('a record that is left out for its cost takes its successors with it', async () => {
+  const ledger = await TestLedger.open(genesis)
+  const [cheap, dear] = await submit(ledger, ledger.publication(1), ledger.publication(1), ledger.publication(1))
+  const cost = vi
+    .spyOn(Rehearsal.prototype, 'costOf')
+    .mockImplementation(({ digest }) => ({ checks: digest === dear ? limits.proposalChecks + 1 : 0, open: [] }))
+  const proposed = proposal(ledger)
+  cost.mockRestore()
+  expect(proposed).toEqual([cheap])
+})
+
 it('a leader proposes half as much after each view of its own that timed out, never nothing, and as much as before once they do not', async () => {
   const ledger = await TestLedger.open(genesis)
   const records = Array.from({ length: 16 }, () => ledger.publication(1))

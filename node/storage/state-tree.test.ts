@@ -230,6 +230,16 @@ describe('a database that lies', () => {
     }
   })
 
+  test('check goes through more rows than its table has room for at first', async () => {
+    const { database, tree } = newTree()
+    const view = extend(
+      tree.final,
+      Array.from({ length: 33_000 }, (_, key): [number, number] => [key, 1]),
+    )
+    await commit(database, tree, view)
+    expect(await verifyState(database, view.root)).toMatchObject({ rows: 33_000 })
+  })
+
   test('check finds a stray row, a stray page and a wrong root', async () => {
     const { database, root } = await build()
     expect(await verifyState(database, root)).toMatchObject({ rows: count })
