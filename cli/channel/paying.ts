@@ -2,7 +2,9 @@
 
 import { constants, open } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
+import { isatty } from 'node:tty'
 import { deadline } from '../../node/deadline.ts'
+import { abandon } from '../../node/shut-down.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -76,7 +78,8 @@ export async function payIn(
   // aborts if the channel is settled or expires, or if what is delivered cannot be written
   const over = new AbortController()
   const { made } = await channels.shown(channel)
-  const file = out === undefined ? undefined : await openUnits(out, chunkBytes, made, error => over.abort(error))
+  const earlier = { made, kept: channels.store.progress(channel)?.count ?? 0 }
+  const file = out === undefined ? undefined : await openUnits(out, chunkBytes, earlier, error => over.abort(error))
   let onUnit = (): void => {}
   const connection = await ChannelConnection.open(channels, channel, multiaddrs, {
     ahead,
@@ -253,26 +256,39 @@ interface UnitFile {
 
 /**
  * Opens a file for the pieces that a vendor sells, each at its position, so a repeated piece does no harm. A file that
- * is longer than the pieces `made` so far is some other file, and is refused. `onFailure` is called as soon as a piece
- * cannot be written, and `close` throws that error. Throws `usage`, `permission`.
+ * is not empty must be that of an earlier run: it has the pieces that were `kept`, none beyond those `made`, and agrees
+ * with those in between, which come again. `onFailure` is called as soon as a piece cannot be written, and `close`
+ * throws that error. Throws `usage`, `permission`.
  */
 async function openUnits(
   out: string,
   chunkBytes: number | undefined,
-  made: number,
+  { made, kept }: { readonly made: number; readonly kept: number },
   onFailure: (error: unknown) => void,
 ): Promise<UnitFile> {
   if (chunkBytes === undefined) throw new MupibError('usage', 'this vendor sells no file', { hint: 'leave out --out' })
+  const unfit = (why: string) => new MupibError('usage', `${out} ${why}`, { hint: 'name another file' })
+  const [noFile, otherFile] = ['is no file', 'holds something else than the pieces of this channel']
   const found = statOf(out)
-  if (found?.isFile() && found.size > made * chunkBytes)
-    throw new MupibError('usage', `${out} holds more than this channel has paid for`, { hint: 'name another file' })
+  // a pipe or a terminal has no positions, which would show only after the first payment
+  if (found && !found.isFile() && !found.isCharacterDevice()) throw unfit(noFile)
+  const size = found?.isFile() ? found.size : 0
+  if (size > 0 && (size < kept * chunkBytes || size > made * chunkBytes)) throw unfit(otherFile)
   const file = await open(out, constants.O_RDWR | constants.O_CREAT)
+  if (isatty(file.fd)) return abandon(unfit(noFile), file)
   const isOnDisk = (await file.stat()).isFile()
   const write = async (units: readonly Unit[]): Promise<void> => {
-    // a disk that is nearly full takes a part, and reports its error only with the rest
-    for (const { index, content } of units)
+    for (const { index, content } of units) {
+      const position = (index - 1) * chunkBytes
+      if (position < size) {
+        const { buffer } = await file.read(new Uint8Array(content.length), 0, content.length, position)
+        // a power loss can leave zeros
+        if (buffer.some((byte, at) => byte !== 0 && byte !== content[at])) throw unfit(otherFile)
+      }
+      // a disk that is nearly full takes a part, and reports its error only with the rest
       for (let at = 0; at < content.length; )
-        at += (await file.write(content, at, content.length - at, (index - 1) * chunkBytes + at)).bytesWritten
+        at += (await file.write(content, at, content.length - at, position + at)).bytesWritten
+    }
     if (units.length > 0 && isOnDisk) await file.datasync()
   }
   let writing = Promise.resolve()

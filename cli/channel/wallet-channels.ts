@@ -199,7 +199,10 @@ export class WalletChannels {
       })
     }
     const multiaddrs = Array.isArray(there.multiaddrs) ? there.multiaddrs.map(String) : []
-    return { multiaddrs, chunkBytes: typeof there.chunkBytes === 'number' ? there.chunkBytes : undefined }
+    // positions in the client's file follow from it
+    const chunkBytes = Number(there.chunkBytes)
+    const isSize = Number.isInteger(chunkBytes) && chunkBytes >= 1 && chunkBytes <= channelLimits.contentBytes
+    return { multiaddrs, chunkBytes: isSize ? chunkBytes : undefined }
   }
 
   #atVendor<T>(

@@ -536,7 +536,21 @@ describe('a channel of a wallet', () => {
     await pair.open(100, { payments: undefined })
     const out = `${pair.dir}/copy.pem`
     await expect(pair.pay(7, { out: `${pair.dir}/certificate.pem` })).rejects.toMatchObject({ code: 'usage' })
-    await pair.pay(7, { out })
+    await expect(pair.pay(7, { out: pair.dir })).rejects.toThrow('is no file')
+    const vendor = pair.till.channels!
+    const [shown] = await vendor.list()
+    for (const chunkBytes of [0, 1.5, 2 ** 40]) {
+      vi.spyOn(vendor, 'show').mockResolvedValueOnce({ ...shown!, chunkBytes })
+      await expect(pair.pay(7, { out })).rejects.toThrow('sells no file')
+    }
+    const key = `${pair.dir}/short`
+    fs.writeFileSync(key, 'secret')
+    // it could be the start of the first piece, and then it is too short
+    for (const count of [1, 6]) {
+      await pair.pay(count, { out })
+      await expect(pair.pay(1, { out: key })).rejects.toThrow('holds something else')
+    }
+    expect(fs.readFileSync(key, 'utf8')).toBe('secret')
     expect(await pair.pay(1_000, { out, ahead: 8 })).toMatchObject({ paid: pieces - 7, left: 0 })
     expect(fs.readFileSync(out)).toEqual(sold)
   })
