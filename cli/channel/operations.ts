@@ -28,7 +28,8 @@ function withChannels<T>(
 ): Promise<T> {
   return interruptible(async interrupted => {
     const ending = new AbortController()
-    const channels = await WalletChannels.open(openWalletHome(dir, user), ending.signal).catch(inUse)
+    const signal = AbortSignal.any([ending.signal, interrupted])
+    const channels = await WalletChannels.open(openWalletHome(dir, user), signal).catch(inUse)
     try {
       return await work(channels, interrupted)
     } finally {
@@ -82,16 +83,21 @@ export interface CloseOptions {
 export function closeChannel(whose: Whose, given: string | undefined, options: CloseOptions): Promise<ChannelStatus> {
   return withChannels(whose, async (channels, interrupted) => {
     const channel = await channels.named(given)
-    const status = await closed(channels, channel, options.alone)
+    const status = await closed(channels, channel, options.alone, interrupted)
     if (!options.wait || status.state === 'settled') return status
     return unlessAborted(interrupted, channels.settled(channel))
   })
 }
 
-async function closed(channels: WalletChannels, channel: Digest, alone: boolean): Promise<ChannelStatus> {
+async function closed(
+  channels: WalletChannels,
+  channel: Digest,
+  alone: boolean,
+  signal: AbortSignal,
+): Promise<ChannelStatus> {
   const before = channels.store.certified(channel)?.status
   if (before?.state === 'settled') return before
-  const claim = await claimOf(channels, channel, alone)
+  const claim = await claimOf(channels, channel, alone, signal)
   if (!claim) return channels.ask(channel)
   const certified = await channels.ledger.close(channel, channels.terms(channel), claim)
   await channels.learn(certified)
@@ -99,12 +105,17 @@ async function closed(channels: WalletChannels, channel: Digest, alone: boolean)
 }
 
 /** Returns the client's final claim; undefined if the vendor says that the channel has already ended. */
-async function claimOf(channels: WalletChannels, channel: Digest, alone: boolean): Promise<ChannelClaim | undefined> {
+async function claimOf(
+  channels: WalletChannels,
+  channel: Digest,
+  alone: boolean,
+  signal: AbortSignal,
+): Promise<ChannelClaim | undefined> {
   const stored = channels.store.progress(channel)?.claim
   if (stored) return stored
-  if (alone) return closeWithoutVendor(channels, channel)
+  if (alone) return closeWithoutVendor(channels, channel, signal)
   try {
-    return await closeWithVendor(channels, channel)
+    return await closeWithVendor(channels, channel, signal)
   } catch (error) {
     if (!['refused', 'already_settled'].includes(toMupibError(error).code)) throw error
     const { state } = await channels.ask(channel)

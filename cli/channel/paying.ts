@@ -11,6 +11,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
+import { unlessAborted } from '../shared/interrupt.ts'
 import { percentile, rounded } from '../shared/statistics.ts'
 import { atMost } from '../shared/timers.ts'
 import { ChannelClient, type Unit } from './client.ts'
@@ -119,7 +120,11 @@ export async function payIn(
  * Ends a channel together with its vendor. Throws `timeout` if it does not answer, `refused` if it does not agree, and
  * as `payIn` does.
  */
-export async function closeWithVendor(channels: WalletChannels, channel: Digest): Promise<ChannelClaim> {
+export async function closeWithVendor(
+  channels: WalletChannels,
+  channel: Digest,
+  signal: AbortSignal,
+): Promise<ChannelClaim> {
   const { multiaddrs } = await channels.listening(channel)
   const connection = await ChannelConnection.open(channels, channel, multiaddrs, {})
   const timeout = deadline(agreementMs)
@@ -133,7 +138,7 @@ export async function closeWithVendor(channels: WalletChannels, channel: Digest)
     )
   })
   try {
-    return await Promise.race([connection.client.close(), silent])
+    return await unlessAborted(signal, Promise.race([connection.client.close(), silent]))
   } finally {
     await connection.stop()
   }
@@ -143,7 +148,11 @@ export async function closeWithVendor(channels: WalletChannels, channel: Digest)
  * Ends a channel without its vendor's consent. A close from an old copy of the store would count as cheating, so the
  * vendor first gets a moment to show what it holds (CC3). Throws `refused` for such a copy, and after expiry.
  */
-export async function closeWithoutVendor(channels: WalletChannels, channel: Digest): Promise<ChannelClaim> {
+export async function closeWithoutVendor(
+  channels: WalletChannels,
+  channel: Digest,
+  signal: AbortSignal,
+): Promise<ChannelClaim> {
   const there = await atMost(
     objectionMs,
     channels.listening(channel).catch(() => {}),
@@ -157,6 +166,8 @@ export async function closeWithoutVendor(channels: WalletChannels, channel: Dige
     await atMost(objectionMs, heard)
     await connection.stop()
   }
+  // a vendor that was cut off has had no chance to object
+  signal.throwIfAborted()
   const { store, home } = channels
   const client = await ChannelClient.load({ store, channel, key: home.key, now: Date.now, onClaim: () => {} })
   return client.closeAlone().finally(() => client.stop())

@@ -7,6 +7,7 @@ import { identityOf } from '../shared/actor-home.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
 import { admit, identify } from '../testing/bank.ts'
+import { testChannel } from '../testing/channel.ts'
 import { writeHome } from '../testing/homes.ts'
 import { PartyWorld, writePartyHome } from '../testing/party-world.ts'
 import { openVendorHome } from '../vendor/home.ts'
@@ -18,7 +19,7 @@ import { WalletChannels } from './wallet-channels.ts'
 const relay = { name: 'auditor', role: 'auditor' } as const
 
 /** Returns a vendor's way to the ledger, through an auditor whose news are what `page` returns. */
-async function hearing(page: () => object): Promise<ChannelLedger> {
+async function hearing(page: () => object, ending = new AbortController().signal): Promise<ChannelLedger> {
   const world = await PartyWorld.start()
   onTestFinished(() => world.close())
   const auditor = openAuditorHome(writeHome(world.net, 'auditor'))
@@ -26,7 +27,7 @@ async function hearing(page: () => object): Promise<ChannelLedger> {
   server.get('/channels', { config: { access: ['vendor'] } }, page)
   await world.serve('auditor', server)
   const vendor = openVendorHome(await writePartyHome(world.net, 'vendor', 'kiosk', {}))
-  return new ChannelLedger(vendor, 'bank', ['auditor'], new AbortController().signal)
+  return new ChannelLedger(vendor, 'bank', ['auditor'], ending)
 }
 
 it('lets no relay keep a vendor busy with news', async () => {
@@ -60,6 +61,12 @@ it('takes a relay for idle unless each of its proofs is new, and within the heig
   for (const proved of [[], [5, 6], [6, 6], [6, 8]]) expect(await isIdle(7, proved), String(proved)).toBe(true)
   page = { height: 0, channels: [] }
   expect(await ledger.news(relay, 5)).toMatchObject({ height: 5 })
+})
+
+it('waits for no relay with a claim once it was stopped', async () => {
+  const ledger = await hearing(() => ({}), AbortSignal.abort())
+  const { channel, terms } = testChannel().client
+  await expect(ledger.close(channel, terms, { form: 'settle' })).rejects.toMatchObject({ code: 'stopped' })
 })
 
 it('a client whose bank and auditor are away hears another auditor under its admitted new key', async () => {

@@ -163,6 +163,7 @@ export class ChannelLedger {
    * one about a relay.
    */
   async close(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): Promise<CertifiedStatus> {
+    if (this.#ending.aborted) throw new MupibError('stopped', 'the call was ended')
     const body = { claim: toHex(encodeClaim(claim)) }
     const carriedBy = async (relay: Relay, signal: AbortSignal): Promise<CertifiedStatus> => {
       try {

@@ -399,6 +399,21 @@ describe('a channel of a wallet', () => {
     await expect(closeChannel(old, channel, { alone: true, wait: false })).rejects.toThrow('not done: stopped')
   })
 
+  it('is left as it was by a close that is interrupted while the vendor is silent', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    const stalled = new Promise<never>((_, reject) => pair.world.onClose(async () => reject(new Error('over'))))
+    const others = process.listeners('SIGINT')
+    const show = vi.spyOn(pair.till.channels!, 'show').mockImplementation(() => {
+      process.listeners('SIGINT').find(listener => !others.includes(listener))!('SIGINT')
+      return stalled
+    })
+    for (const alone of [true, false])
+      await expect(closeChannel(pair.whose, channel, { alone, wait: false })).rejects.toMatchObject({ code: 'stopped' })
+    show.mockRestore()
+    expect(await pair.pay(1)).toMatchObject({ served: 1 })
+  })
+
   it('tells an old copy of the wallet what it is, whatever that tries', async () => {
     const pair = await Pair.start()
     const channel = await pair.open()
