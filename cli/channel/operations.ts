@@ -99,9 +99,7 @@ async function closed(
   if (before?.state === 'settled') return before
   const claim = await claimOf(channels, channel, alone, signal)
   if (!claim) return channels.ask(channel)
-  const certified = await channels.ledger.close(channel, channels.terms(channel), claim)
-  await channels.learn(certified)
-  return certified.status
+  return channels.learn(await channels.ledger.close(channel, channels.terms(channel), claim))
 }
 
 /** Returns the client's final claim; undefined if the vendor says that the channel has already ended. */

@@ -13,7 +13,7 @@ import {
 } from '../../proto/channel/terms.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import type { ChannelStatus } from '../../proto/verdict.ts'
+import { type ChannelStatus, channelStage } from '../../proto/verdict.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { Counterparties, type OfferedChannels } from '../wallet/counterparties.ts'
@@ -226,16 +226,19 @@ export class WalletChannels {
     return this.#stored(channel).terms
   }
 
-  /** Stores what the ledger certified. */
-  async learn(certified: CertifiedStatus): Promise<void> {
-    await this.store.putCertified(certified.status.channel, certified.answer)
+  /** Stores what the ledger certified and returns it, unless something newer is known. */
+  async learn(certified: CertifiedStatus): Promise<ChannelStatus> {
+    const { status, answer } = certified
+    const known = this.store.certified(status.channel)?.status
+    // or a bank could take back the proof of what it owes
+    if (known && channelStage(known.state) > channelStage(status.state)) return known
+    await this.store.putCertified(status.channel, answer)
+    return status
   }
 
   /** Asks the bank for a channel's status, and stores it. Throws `unreachable`, `undecided`. */
   async ask(channel: Digest): Promise<ChannelStatus> {
-    const certified = await this.ledger.status(channel, this.ledger.bankOf(this.terms(channel)))
-    await this.learn(certified)
-    return certified.status
+    return this.learn(await this.ledger.status(channel, this.ledger.bankOf(this.terms(channel))))
   }
 
   /** Waits until the ledger has settled a channel. Throws `stopped`, `unreachable`. */

@@ -160,6 +160,12 @@ describe('a channel of a wallet', () => {
     expect(await closeChannel(pair.whose, channel, { alone: true, wait: false })).toMatchObject({ state: 'settled' })
     const shown = await showChannel(pair.whose, channel.slice(0, 8))
     expect(shown).toMatchObject({ state: 'settled', reputations: { client: { reputation: 100 } } })
+    // nor does a bank that tells what was true before
+    const { open } = pair.world.bank.channels.show(channel).proofs
+    vi.spyOn(ChannelLedger.prototype, 'status').mockImplementation(async function (this: ChannelLedger) {
+      return this.read(toHex(encodeRecordAnswer(open!)))
+    })
+    expect(await showChannel(pair.whose, channel)).toMatchObject({ state: 'settled' })
   })
 
   it('is charged to its client for the work that offer, opening and claim cause', async () => {
