@@ -13,7 +13,7 @@ import { openVendorHome, vendorFolder } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
 import { closeWithoutVendor, closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
 import type { Reputation } from './relays.ts'
-import { type ClientChannelShown, type OpeningOptions, WalletChannels } from './wallet-channels.ts'
+import { type ClientChannelShown, notOpenYet, type OpeningOptions, WalletChannels } from './wallet-channels.ts'
 
 /** Whose channels: a wallet's folder, or a network's with the user's name. */
 export interface Whose {
@@ -97,6 +97,11 @@ async function closed(
 ): Promise<ChannelStatus> {
   const before = channels.store.certified(channel)?.status
   if (before?.state === 'settled') return before
+  // after a claim, a draft could still be opened but never be paid from. If the bank is away, an auditor may know more.
+  if (!before)
+    await channels.ask(channel).catch(error => {
+      if (['not_found', 'undecided'].includes(toMupibError(error).code)) throw notOpenYet(channel)
+    })
   const claim = await claimOf(channels, channel, alone, signal)
   if (!claim) return channels.ask(channel)
   return channels.learn(await channels.ledger.close(channel, channels.terms(channel), claim))

@@ -71,6 +71,9 @@ export const neverOpened: readonly ErrorCode[] = [
   'wrong_network',
 ]
 
+export const notOpenYet = (channel: Digest): MupibError =>
+  new MupibError('undecided', 'this channel is not open yet', { hint: `mupib channel open --channel ${channel}` })
+
 export class WalletChannels {
   readonly home: WalletHome
   readonly store: ChannelStore
@@ -179,8 +182,7 @@ export class WalletChannels {
   async listening(channel: Digest): Promise<Listening> {
     const { terms, place } = this.#stored(channel)
     const certified = this.store.certified(channel)
-    if (!certified)
-      throw new MupibError('undecided', 'this channel is not open yet', { hint: 'mupib channel open --channel' })
+    if (!certified) throw notOpenYet(channel)
     let there = await this.#atVendor<VendorSays>(terms, place, 'GET', `/channels/${channel}`).catch(error => {
       if (toMupibError(error).code !== 'not_found') throw error
       throw new MupibError('not_found', `${place.name} does not know this channel any more`, {
@@ -255,7 +257,7 @@ export class WalletChannels {
     }
   }
 
-  /** Finds a channel by its name, or the only one that is not settled. Throws `not_found`, `usage`. */
+  /** Finds a channel by its name, or the only one that is not settled; drafts count only if none is open. Throws `not_found`, `usage`. */
   async named(given: string | undefined): Promise<Digest> {
     const channels = await this.store.channels()
     if (given !== undefined) {
@@ -266,7 +268,9 @@ export class WalletChannels {
         `this wallet has ${found.length === 0 ? 'no' : 'more than one'} channel ${given}`,
       )
     }
-    const open = channels.filter(channel => this.store.certified(channel)?.status.state !== 'settled')
+    const unsettled = channels.filter(channel => this.store.certified(channel)?.status.state !== 'settled')
+    const opened = unsettled.filter(channel => this.store.certified(channel))
+    const open = opened.length > 0 ? opened : unsettled
     if (open.length === 1) return open[0]!
     throw new MupibError('usage', open.length === 0 ? 'no channel is open' : `which of ${open.length} channels?`, {
       hint: open.length === 0 ? 'mupib channel open --vendor NAME' : 'mupib channel show lists them',

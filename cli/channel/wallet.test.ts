@@ -31,11 +31,11 @@ import { draftChannel } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { ChannelConnection } from './connection.ts'
 import { channelWork } from './limits.ts'
-import { closeChannel, openChannel, payChannel, showChannel } from './operations.ts'
+import { closeChannel, openChannel, payChannel, showChannel, showChannels } from './operations.ts'
 import type { PayOptions } from './paying.ts'
 import { ChannelLedger } from './relays.ts'
 import { ChannelStore, openChannelStore } from './store.ts'
-import { WalletChannels } from './wallet-channels.ts'
+import { type ClientChannelShown, WalletChannels } from './wallet-channels.ts'
 
 const worlds: PartyWorld[] = []
 afterEach(async () => {
@@ -271,6 +271,20 @@ describe('a channel of a wallet', () => {
     await expect(pair.open(100)).rejects.toMatchObject({ code: 'bad_input' })
     await closeChannel(pair.whose, undefined, { alone: true, wait: true })
     expect(await pair.balances()).toEqual({ client: money, vendor: 0n, escrow: 0n })
+  })
+
+  it('stays a draft, which is in nobody’s way, if the vendor does not sign it', async () => {
+    const pair = await Pair.start()
+    vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))
+    await expect(pair.open()).rejects.toThrow('is not its signature on these terms')
+    const [{ channel }] = (await showChannels(pair.whose)) as [ClientChannelShown]
+    const notOpen = { code: 'undecided', hint: `mupib channel open --channel ${channel}` }
+    await expect(pair.pay(1)).rejects.toMatchObject(notOpen)
+    await expect(closeChannel(pair.whose, channel, { alone: true, wait: false })).rejects.toMatchObject(notOpen)
+    const other = await pair.open()
+    expect(await closeChannel(pair.whose, undefined, { alone: false, wait: false })).toMatchObject({ channel: other })
+    await openChannel(pair.whose, { channel })
+    expect(await pair.pay(1)).toMatchObject({ channel, served: 1 })
   })
 
   it('is ended by the vendor alone, with what it was paid', async () => {
