@@ -59,7 +59,9 @@ function addOpen(channel: Command): void {
     .option('--unit <amount>', 'money of one payment, in minor units (default: what the vendor asks)')
     .addOption(new Option('--suite <name>', 'how signatures are locked').choices(suites).default('schnorr'))
     .addOption(
-      new Option('--expires <time>', 'when it ends by itself').argParser(durationMs).default(86_400_000, '24h'),
+      new Option('--expires <time>', 'when it ends by itself, in 5m at the earliest')
+        .argParser(durationMs)
+        .default(86_400_000, '24h'),
     )
     .option('--window <time>', 'how long the vendor may answer a close (default: what it asks)', durationMs)
     .option('--channel <channel>', 'go on with one whose opening was interrupted')
@@ -166,7 +168,7 @@ function addClose(channel: Command): void {
     channel.command('close [channel]').description('end a channel: the vendor gets what was paid, the rest comes back'),
   )
     .option('--alone', 'without the vendor; it may show more payments until the window ends')
-    .option('--wait', 'until the ledger has settled it')
+    .addOption(new Option('--wait', 'until the ledger has settled it').conflicts('vendor'))
     .option('--vendor <name>', 'as this vendor, whose till runs: without the client, with what it was paid')
     .examples(
       'mupib channel close --user alice',
@@ -211,7 +213,7 @@ function statusText({ state, index, paid, returned, windowEnd, by }: ChannelStat
   return `open; the vendor may claim until ${isoTime(windowEnd)}`
 }
 
-const channelText = (shown: ClientChannelShown): string =>
+const channelText = (shown: ClientChannelShown, reputations?: string): string =>
   pairs([
     ['channel', shown.channel],
     ['vendor', shown.vendor],
@@ -220,6 +222,7 @@ const channelText = (shown: ClientChannelShown): string =>
     ['spent', `${shown.unit * BigInt(shown.made)} of ${shown.unit * BigInt(shown.paymentsMax)} in escrow`],
     ['ends', isoTime(shown.expiry)],
     ['window', `${shown.windowMs / 1000} s`],
+    ['reputation', reputations],
   ])
 
 function addShow(channel: Command): void {
@@ -235,7 +238,7 @@ function addShow(channel: Command): void {
     .does(async (output, given: string | undefined, options: UserOptions & { vendor?: string }) => {
       const { showChannel, showChannels, vendorChannels } = await operationsModule()
       if (options.vendor !== undefined) {
-        const channels = await vendorChannels(output.dir, options.vendor)
+        const channels = await vendorChannels(output.dir, options.vendor, given)
         output.result(channels, vendorTable)
         return
       }
@@ -246,11 +249,8 @@ function addShow(channel: Command): void {
         return
       }
       const { reputations, ...shown } = await showChannel(whose, given)
-      output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () =>
-        reputations
-          ? `${channelText(shown)}\nreputation  client ${reputations.client.reputation}, vendor ${reputations.vendor.reputation}`
-          : channelText(shown),
-      )
+      const both = reputations && `client ${reputations.client.reputation}, vendor ${reputations.vendor.reputation}`
+      output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () => channelText(shown, both))
     })
 }
 
@@ -260,7 +260,8 @@ const vendorTable = (rows: readonly VendorChannelJson[]): string =>
     [
       { head: 'channel', cell: row => short(row.channel) },
       { head: 'client', cell: row => short(row.client) },
-      { head: 'state', cell: row => row.state },
+      // the till takes no more, and the ledger has not heard of it yet
+      { head: 'state', cell: row => (row.state === 'open' && row.here.phase !== 'open' ? 'ending' : row.state) },
       { head: 'held', cell: row => `${row.here.held} of ${row.paymentsMax}`, right: true },
       { head: 'served', cell: row => row.here.served, right: true },
       { head: 'locks checked', cell: row => row.here.checked, right: true },

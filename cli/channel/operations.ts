@@ -152,24 +152,33 @@ export async function showChannel(
   })
 }
 
-/** Calls a vendor's running till. Throws `unreachable`. */
+/** Calls a vendor's running till. Throws `refused`, `unreachable`. */
 function askVendor<T>(dir: string, vendor: string, method: 'GET' | 'POST', path: string): Promise<T> {
+  const home = openVendorHome(dir, vendor)
+  if (!home.own.channels)
+    throw new MupibError('refused', `${vendor} takes no channels`, { hint: 'its config.json has no "channels"' })
   const running = runningService(dir, 'vendor', vendorFolder(vendor))
   if (!running)
     throw new MupibError('unreachable', `the vendor ${vendor} does not run`, { hint: 'mupib vendor serve starts it' })
-  return ownService(identityOf(openVendorHome(dir, vendor)), running.http)(method, path)
+  return ownService(identityOf(home), running.http)(method, path)
 }
 
-/** Returns the channels of a vendor whose till is running. Throws `unreachable`. */
-export async function vendorChannels(dir: string, vendor: string): Promise<readonly VendorChannelJson[]> {
+/** Returns the channels of a vendor whose till is running, or the one that is named. Throws `unreachable`, `not_found`. */
+export async function vendorChannels(
+  dir: string,
+  vendor: string,
+  given?: string,
+): Promise<readonly VendorChannelJson[]> {
   const told = await askVendor<{ readonly channels: readonly VendorChannelJson[] }>(dir, vendor, 'GET', '/channels')
-  return told.channels
+  if (given === undefined) return told.channels
+  const found = told.channels.filter(({ channel }) => channel.startsWith(given))
+  if (found.length === 1) return found
+  throw new MupibError('not_found', `${vendor} has ${found.length === 0 ? 'no' : 'more than one'} channel ${given}`)
 }
 
-/** Has a vendor end a channel alone and claim what it was paid. Throws `unreachable`, `not_found`, `usage`. */
+/** Has a vendor end a channel alone and claim what it was paid. Throws `unreachable`, `not_found`. */
 export async function endVendorChannel(dir: string, vendor: string, given: string): Promise<VendorChannelJson> {
-  const found = (await vendorChannels(dir, vendor)).filter(({ channel }) => channel.startsWith(given))
-  if (found.length !== 1) throw new MupibError('not_found', `${vendor} has no such channel, or more than one: ${given}`)
+  const found = await vendorChannels(dir, vendor, given)
   return askVendor(dir, vendor, 'POST', `/channels/${found[0]!.channel}/close`)
 }
 

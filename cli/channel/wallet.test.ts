@@ -17,9 +17,11 @@ import type { Digest } from '../../proto/hash.ts'
 import { randomSeed } from '../../proto/keys.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
+import { createProgram } from '../main.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
+import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { Budget } from '../shared/shares.ts'
 import { atMost } from '../shared/timers.ts'
@@ -166,6 +168,41 @@ describe('a channel of a wallet', () => {
       return this.read(toHex(encodeRecordAnswer(open!)))
     })
     expect(await showChannel(pair.whose, channel)).toMatchObject({ state: 'settled' })
+  })
+
+  it('is opened, paid, shown and closed by commands, and so is a till asked about it', async () => {
+    const pair = await Pair.start()
+    const { dir } = pair.world.net
+    const written = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+    const run = async (line: string): Promise<string> => {
+      const args = line.split(' ')
+      await (await createProgram(args[0]!)).parseAsync([...args, '--dir', dir, '--no-json', '--quiet'], {
+        from: 'user',
+      })
+      return String(written.mock.lastCall![0])
+    }
+    await expect(run('channel open --user alice')).rejects.toThrow('with whom?')
+    expect(await run('channel open --vendor kiosk --payments 9 --user alice')).toMatch(/spent +0 of 18 in escrow/)
+    expect(await run('channel pay --count 2 --user alice')).toMatch(/^2 paid, 2 came, .* 4 spent, 7 payments left/)
+    const listed = await run('channel show --user alice')
+    expect(listed).toMatch(/kiosk +open +2 of 9/)
+    const channel = listed.split('\n')[1]!.slice(0, 8)
+    expect(await run(`channel show ${channel} --user alice`)).toMatch(/window {6}1 s\nreputation {2}client 100/)
+
+    await writePartyHome(pair.world.net, 'vendor', 'stall')
+    await expect(run('channel show --vendor stall')).rejects.toThrow('stall takes no channels')
+    await expect(run('channel show --vendor kiosk')).rejects.toThrow('does not run')
+    const running = { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http: pair.till.url }
+    writeRunFile(`${pair.till.till.home.dir}/run.json`, running)
+    expect(await run(`vendor sales --vendor kiosk --limit ${Number.MAX_SAFE_INTEGER}`)).toBe('no sales\n')
+    await expect(run('channel close --vendor kiosk')).rejects.toThrow('which channel?')
+    for (const command of ['show', 'close'])
+      await expect(run(`channel ${command} x --vendor kiosk`)).rejects.toThrow('kiosk has no channel x')
+    expect(await run(`channel close ${channel} --vendor kiosk`)).toMatch(/(ending|settled) +2 of 9/)
+    await expect.poll(async () => (await pair.till.channels!.list())[0]!.state).toBe('settled')
+    expect(await run('channel close --user alice')).toBe(
+      'settled after 2 payments (vendor): 4 to the vendor, 14 back\n',
+    )
   })
 
   it('is charged to its client for the work that offer, opening and claim cause', async () => {
