@@ -19,7 +19,7 @@ import { WalletChannels } from './wallet-channels.ts'
 const relay = { name: 'auditor', role: 'auditor' } as const
 
 /** Returns a vendor's way to the ledger, through an auditor whose news are what `page` returns. */
-async function hearing(page: () => object, ending = new AbortController().signal): Promise<ChannelLedger> {
+async function hearing(page: () => object | null, ending = new AbortController().signal): Promise<ChannelLedger> {
   const world = await PartyWorld.start()
   onTestFinished(() => world.close())
   const auditor = openAuditorHome(writeHome(world.net, 'auditor'))
@@ -63,8 +63,20 @@ it('takes a relay for idle unless each of its proofs is new, and within the heig
   expect(await ledger.news(relay, 5)).toMatchObject({ height: 5 })
 })
 
-it('waits for no relay with a claim once it was stopped', async () => {
-  const ledger = await hearing(() => ({}), AbortSignal.abort())
+it('refuses news that are none, and waits for no relay with a claim once it was stopped', async () => {
+  let page: object | null
+  const ending = new AbortController()
+  const ledger = await hearing(() => page, ending.signal)
+  for (const [told, message] of [
+    [null, 'is none of our services'],
+    [{ height: '1', channels: [] }, 'does not tell of channels'],
+    [{ height: 1 }, 'does not tell of channels'],
+    [{ height: 1, channels: [null] }, 'without the ledger’s word'],
+  ] as const) {
+    page = told
+    await expect(ledger.news(relay, 0)).rejects.toThrow(message)
+  }
+  ending.abort()
   const { channel, terms } = testChannel().client
   await expect(ledger.close(channel, terms, { form: 'settle' })).rejects.toMatchObject({ code: 'stopped' })
 })

@@ -190,7 +190,7 @@ export class ChannelLedger {
   /** Returns what happened to the caller's channels above a height. If nothing did, waits for about half a minute. */
   async news(relay: Relay, after: number): Promise<ChannelNews> {
     const askedAt = performance.now()
-    const reply = await this.#call<{ readonly height?: unknown; readonly channels?: readonly ChannelReply[] }>(
+    const reply = await this.#call<{ readonly height?: unknown; readonly channels?: readonly (ChannelReply | null)[] }>(
       relay,
       'GET',
       `/channels?after=${after}&wait=1`,
@@ -200,11 +200,11 @@ export class ChannelLedger {
     if (reply.channels.length > newsMax)
       throw new MupibError('too_large', `${relay.name} tells of ${reply.channels.length} channels at once`)
     const statuses: DatedStatus[] = []
-    for (const { answer } of reply.channels) {
+    for (const told of reply.channels) {
       // a relay can repeat proofs without end, and the news of others must be heard meanwhile
       if (statuses.length > 0 && statuses.length % channelLimits.turnProofs === 0)
         await new Promise(resolve => setImmediate(resolve))
-      statuses.push(this.read(answer))
+      statuses.push(this.read(told?.answer))
     }
     const height = Math.max(after, Number(reply.height))
     const fresh = new Set(
