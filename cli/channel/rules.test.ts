@@ -2,8 +2,20 @@
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { signClose, verifyClaim } from '../../proto/channel/claims.ts'
-import { decodeMisconduct, encodeMisconduct, verifyMisconduct } from '../../proto/channel/misconduct.ts'
-import { encodePayment, linkOf, lockedMessage, type Payment, signPayment } from '../../proto/channel/payment.ts'
+import {
+  decodeMisconduct,
+  encodeMisconduct,
+  type MisconductKind,
+  verifyMisconduct,
+} from '../../proto/channel/misconduct.ts'
+import {
+  encodePayment,
+  linkOf,
+  lockedMessage,
+  type Payment,
+  type Release,
+  signPayment,
+} from '../../proto/channel/payment.ts'
 import { checkClaim } from '../../proto/channel/payword.ts'
 import { sign } from '../../proto/keys.ts'
 import { lockSuite, openChain } from '../../proto/locks/suites.ts'
@@ -18,7 +30,7 @@ import {
   startPayment,
   stepClient,
 } from './client-rules.ts'
-import type { ClientMessage, VendorMessage } from './messages.ts'
+import { type ClientMessage, decodeClientMessage, decodeVendorMessage, type VendorMessage } from './messages.ts'
 import { newVendor, stepVendor, type VendorEffect, type VendorEvent, type VendorState } from './vendor-rules.ts'
 
 /** Both ends of a channel in one place. Each gets what the other sends at once, unless the connection is cut. */
@@ -171,6 +183,11 @@ describe('a client', () => {
     expect(pair.tellClient({ type: 'close_alone', now: 0 })).toEqual(refused)
   })
 
+  it('is not stopped by a vendor that claims to hold more than the chain has (CC3)', () => {
+    const message = { type: 'held', index: 41, word: new Uint8Array(32) } as const
+    expect(pairOf().tellClient({ type: 'received', message })).toEqual([{ type: 'fault', reason: 'holds_unpaid' }])
+  })
+
   it('sends what is missing only once on a connection (CC3)', () => {
     const pair = pairOf().pay(3)
     const message = { type: 'held', index: 0, word: pair.clientStored[0]!.word } as const
@@ -191,6 +208,10 @@ describe('a client', () => {
     expect(served(3)).toEqual(['fault'])
     expect(pair.client.served).toBe(2)
     expect(pair.faults()).toEqual(['served_unpaid'])
+    const ahead = pairOf({ ahead: 2 })
+    ahead.isCut = true
+    ahead.pay(2).tellClient({ type: 'received', message: { type: 'served', index: 2, content: Uint8Array.of(1) } })
+    expect([ahead.faults(), ahead.client.served]).toEqual([['served_out_of_order'], 0])
   })
 
   it('closes at its last payment, gives the release once, and pays no more (CC5, CC6)', () => {
@@ -205,6 +226,7 @@ describe('a client', () => {
     expect(releases).toEqual([3])
     expect(pair.tellClient({ type: 'pay', item: noItem, now: 0 })).toEqual([{ type: 'refuse', reason: 'closing' }])
     expect(pair.tellClient({ type: 'close' })).toEqual([])
+    expect(pair.tellClient({ type: 'close_alone', now: 0 })).toEqual([])
   })
 
   it('signs what the vendor gives back, and no close above what it paid or of somebody else (CC7)', () => {
@@ -267,6 +289,16 @@ describe('a vendor', () => {
     expect(greet({ commitment: new Uint8Array(0) })).toEqual(['bad_lock'])
     const other = forged(channel, start, { item: 'ab'.repeat(32) })
     expect(greet(other, pairOf())).toEqual(['conflict'])
+    expect(greet({ item: other.item }, pairOf())).toEqual(['bad_signature'])
+    const message = {
+      type: 'hello',
+      channel: noItem,
+      start: { ...start, channel: noItem },
+      made: 0,
+      served: 0,
+    } as const
+    expect(refusals(pairOf().tellVendor({ type: 'hello', message }))).toEqual(['wrong_channel'])
+    expect(refusals(take(new Pair(testChannel()), start))).toEqual(['unknown_channel'])
   })
 
   it('refuses a payment whose anchor in the terms is another: no claim above it would hold (CV2)', () => {
@@ -299,6 +331,7 @@ describe('a vendor', () => {
     const full = pairOf({ paymentsMax: 2 }).pay(3)
     expect(full.vendor.last?.index).toBe(2)
     expect(full.effects.at(-1)).toEqual({ type: 'refuse', reason: 'all_paid' })
+    expect(refusals(take(full, { ...full.vendor.last!, index: 3, amount: 15n }))).toEqual(['too_many'])
   })
 
   it('takes what is good however it falls into turns with what is refused (CV2)', () => {
@@ -340,6 +373,38 @@ describe('a vendor', () => {
     expect(verifyMisconduct(pair.channel.vendor.terms, { ...misconduct, second: misconduct.first })).toBe(false)
     expect(pair.claim()).toMatchObject({ form: 'vendor', index: 2 })
     expect(refusals(take(pair, made[3]!))).toEqual(['closed'])
+  })
+
+  it('delivers nothing again to a client that it has caught, and keeps a claim that it has (CV3, CV4)', () => {
+    const pair = pairOf().pay(2)
+    pair.tellClient({ type: 'close' })
+    const { channel, clientStored } = pair
+    const hello = { type: 'hello', channel: channel.vendor.channel, made: 2, served: 0 } as const
+    const greet = (start: Payment) => types(pair.tellVendor({ type: 'hello', message: { ...hello, start } }))
+    expect(greet(forged(channel, clientStored[0]!, { item: hello.channel }))).toEqual(['persist', 'misconduct', 'send'])
+    expect(pair.vendor.claim).toMatchObject({ form: 'joint', index: 2 })
+    expect(greet(clientStored[0]!)).toEqual(['send'])
+  })
+
+  it('has no evidence in what is of another channel, not signed, or no pair of neighbours (CV3, CV6)', () => {
+    const { pair, made } = payments(3)
+    const [, one, two, three] = made as [Payment, Payment, Payment, Payment]
+    const { channel } = pair
+    const proves = (kind: MisconductKind, first: Payment, second: Payment, { terms } = channel.vendor): boolean =>
+      verifyMisconduct(terms, { kind, first, second })
+    const elsewhere = pairOf({ seed: 'another channel' }).pay().clientStored[1]!
+    for (const other of [elsewhere, { ...one, item: one.channel }]) {
+      expect(proves('conflicting_payments', one, other)).toBe(false)
+      expect(proves('conflicting_payments', other, one)).toBe(false)
+    }
+    expect(proves('conflicting_payments', one, two)).toBe(false)
+    expect(proves('bad_lock', one, three)).toBe(false)
+    expect(proves('bad_lock', two, one)).toBe(false)
+    // payment 0 must have no lock
+    expect(proves('bad_lock', forged(channel, made[0]!, { lock: one.lock }), one)).toBe(true)
+    const xor = payments(1, { suite: 'xor' })
+    const short = forged(xor.pair.channel, xor.made[1]!, { lock: new Uint8Array(3) })
+    expect(proves('bad_lock', xor.made[0]!, short, xor.pair.channel.vendor)).toBe(false)
   })
 
   it('takes for evidence no payment that is not another payment 0 of this channel (CV1, CV3)', () => {
@@ -470,6 +535,23 @@ describe('a vendor', () => {
     }
   })
 
+  it('signs no close of another channel, above what it holds, unsigned, or after its end (CV7)', () => {
+    const pair = pairOf().pay(2)
+    const { channel, key } = pair.channel.client
+    const release = { channel, index: 2, signature: pair.client.last.secret.signature }
+    const close = (changes: Partial<Release>, signer = key, at = pair): string[] => {
+      const signature = signClose(channel, 'joint', changes.index ?? 2, signer)
+      return refusals(at.tellVendor({ type: 'close', release: { ...release, ...changes }, signature }))
+    }
+    expect(close({ channel: noItem })).toEqual(['wrong_channel'])
+    expect(close({ index: 0 }, key, new Pair(testChannel()))).toEqual(['wrong_channel'])
+    expect(close({ index: 3 })).toEqual(['out_of_order'])
+    expect(close({}, pair.channel.vendor.key)).toEqual(['bad_signature'])
+    expect(pair.vendor.phase).toBe('open')
+    pair.tellVendor({ type: 'end' })
+    expect(close({})).toEqual(['closed'])
+  })
+
   it('claims what it holds shortly before expiry, and takes nothing more (CV8)', () => {
     const { pair, made } = payments(3)
     take(pair, made[1]!, made[2]!)
@@ -484,6 +566,8 @@ describe('a vendor', () => {
     expect(types(pair.tellVendor({ type: 'end' }))).toEqual(['persist', 'claim'])
     expect(pair.claim()).toMatchObject({ form: 'vendor', index: 2 })
     expect(pair.tellVendor({ type: 'end' })).toEqual([])
+    expect(pair.tellVendor({ type: 'locks_due' })).toEqual([])
+    expect(types(new Pair(testChannel()).tellVendor({ type: 'end' }))).toEqual(['persist'])
   })
 
   it('takes no more once the ledger closes the channel, and claims what a close leaves out (CV9)', () => {
@@ -499,6 +583,12 @@ describe('a vendor', () => {
     expect(closing(2)).toEqual(['persist'])
     expect(closing(3)).toEqual(['persist'])
   })
+})
+
+it('a message of the other side, or a refusal without a known reason, is malformed', () => {
+  expect(() => decodeClientMessage(Uint8Array.of(4))).toThrow('no message here has the tag 4')
+  expect(() => decodeVendorMessage(Uint8Array.of(1, 0, 0, 0, 0))).toThrow('no message here has the tag 1')
+  expect(() => decodeVendorMessage(Uint8Array.of(6, 0, 0, 0, 0, 99))).toThrow('without a known reason')
 })
 
 describe('both together', () => {

@@ -283,6 +283,15 @@ describe('a channel over streams', () => {
     expect(await world.client.close()).toMatchObject({ form: 'joint', index: 300 })
   })
 
+  it('has the locks checked that were waiting when its vendor crashed', async () => {
+    const world = await ready({ lockBatch: 8, lockWaitMs: 60_000 })
+    await world.pay(2)
+    await world.crashVendor()
+    Object.assign(world.options, { lockWaitMs: 1 })
+    await world.startVendor()
+    await expect.poll(async () => (await world.vendor.progress(world.channel))!.checked).toBe(2)
+  })
+
   it('is taken up if it was by a vendor or a client that crashed, with no unit paid twice or lost', async () => {
     const world = await ready()
     await world.pay(5)
@@ -301,6 +310,7 @@ describe('a channel over streams', () => {
     await world.startClient()
     // the claim is sent again after a restart
     expect(world.claims.client).toEqual([claim, claim])
+    expect([await world.client.close(), await world.client.closeAlone()]).toEqual([claim, claim])
   })
 
   it('waits for the ledger: nothing is taken of a channel before it is opened', async () => {
@@ -327,6 +337,11 @@ describe('a channel over streams', () => {
     await expect(world.offer({ ...world.terms, vendor: clientKey.publicKey })).rejects.toMatchObject({
       code: 'channel_terms',
     })
+    for (const [field, value] of [
+      ['vendor', signingKeyFromSeed(sha256(clientSeed)).publicKey],
+      ['channelKey', new Uint8Array(32)],
+    ] as const)
+      await expect(world.offer({ ...world.terms, [field]: value })).rejects.toMatchObject({ fields: { field } })
     const forged = new Uint8Array(64)
     await expect(world.vendor.accept(world.terms, forged)).rejects.toMatchObject({ code: 'bad_signature' })
     expect(await world.vendorStore.channels()).toEqual([])

@@ -11,11 +11,12 @@ import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { signClose } from '../../proto/channel/claims.ts'
 import { signPayment } from '../../proto/channel/payment.ts'
-import { signChannel } from '../../proto/channel/terms.ts'
+import { type ChannelTerms, channelDigest, signChannel } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { randomSeed } from '../../proto/keys.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { createProgram } from '../main.ts'
 import { identityOf } from '../shared/actor-home.ts'
@@ -27,6 +28,7 @@ import { Budget } from '../shared/shares.ts'
 import { atMost } from '../shared/timers.ts'
 import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
+import { checkRoom } from '../vendor/channel-offers.ts'
 import { openVendorHome } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
 import { draftChannel } from './client.ts'
@@ -236,6 +238,7 @@ describe('a channel of a wallet', () => {
     const channel = await pair.open(100)
     const ending = new AbortController()
     const channels = await WalletChannels.open(openWalletHome(pair.dir), ending.signal)
+    await expect(pair.pay(1)).rejects.toThrow('another command uses the channels')
     const { multiaddrs } = await channels.listening(channel)
     await pair.restartTill()
     const connection = await ChannelConnection.open(channels, channel, multiaddrs, {})
@@ -686,6 +689,43 @@ describe('a channel of a wallet', () => {
     expect(await offers[3]!()).toEqual(signatures[3])
   })
 
+  it('is refused by a vendor on terms that it does not offer, and then takes no room', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    const vendor = pair.till.channels!
+    const { home } = pair.till.till
+    const { terms } = pair.world.bank.channels.show(channel)
+    const { certificate, key } = openWalletHome(pair.dir)
+    const offer = (changes: Partial<ChannelTerms>, signer = key): Promise<unknown> => {
+      const other = { ...terms, ...changes }
+      return vendor.accept(certificate.facts, other, signChannel(channelDigest(other), 'client', signer))
+    }
+    await expect(offer({ network: noItem })).rejects.toMatchObject({ code: 'wrong_network' })
+    await expect(offer({ client: keyOf('bob').publicKey }, keyOf('bob'))).rejects.toMatchObject({ code: 'wrong_role' })
+    await expect(offer({ bank: noItem })).rejects.toMatchObject({ fields: { field: 'bank' } })
+    await expect(offer({ suite: 'xor' })).rejects.toMatchObject({ fields: { field: 'suite' } })
+    for (let unit = 3n; unit < 20n; unit++)
+      await expect(offer({ unit }, home.key)).rejects.toMatchObject({ code: 'bad_signature' })
+    const crowd = Array(1_000).fill({ terms, state: undefined })
+    expect(() => checkRoom(crowd, home.key.publicKey)).toThrow('too many channels wait')
+
+    // the proof of one channel opens no other, and a bank cannot answer with it either
+    await offer({ unit: 3n })
+    const other = channelDigest({ ...terms, unit: 3n })
+    const answer = toHex(encodeRecordAnswer(pair.world.bank.channels.show(channel).proofs.open!))
+    await expect(vendor.opened(other, key.publicKey, answer)).rejects.toMatchObject({ code: 'not_found' })
+    const ledger = new ChannelLedger(home, 'bank', [], new AbortController().signal)
+    const shown = pair.world.bank.channels.show(channel)
+    vi.spyOn(pair.world.bank.channels, 'show')
+      .mockReturnValueOnce(shown)
+      .mockReturnValueOnce({ ...shown, proofs: {} })
+    await expect(ledger.status(other, ledger.bankOf(terms))).rejects.toThrow('about another channel')
+    await expect(ledger.status(other, ledger.bankOf(terms))).rejects.toMatchObject({ code: 'undecided' })
+
+    vi.spyOn(home.members, 'isDead').mockImplementation(party => party === terms.bank)
+    await expect(offer({ unit: 4n })).rejects.toMatchObject({ fields: { field: 'bank' } })
+  })
+
   it('is offered no more often by a client that sends its offers all at once', async () => {
     const pair = await Pair.start()
     const offer = await offering(pair)
@@ -712,6 +752,10 @@ describe('a channel of a wallet', () => {
     await expect(pair.open(10, { windowMs: 999 })).rejects.toMatchObject({ code: 'channel_terms' })
     await expect(pair.open(10, { suite: 'xor' })).rejects.toMatchObject({ code: 'refused' })
     await expect(pair.open(20_000)).rejects.toMatchObject({ code: 'insufficient_funds' })
+    await pair.world.till('stall')
+    await expect(pair.open(10, { vendor: 'stall' })).rejects.toThrow('stall takes no channels')
+    Object.assign(pair.till.till.home.own, { bank: 'other' })
+    await expect(pair.open(10)).rejects.toThrow('has its account at other')
     await expect(pair.pay(1)).rejects.toMatchObject({ code: 'usage' })
     expect(await pair.balances()).toEqual({ client: money, vendor: 0n, escrow: 0n })
   })

@@ -112,6 +112,7 @@ describe('a chain', () => {
     expect(checkClaim(terms, 0, chain[0]!)).toBe(false)
     expect(checkClaim(terms, 2_049, chain[2_048]!)).toBe(false)
     expect(checkClaim(terms, 1.5, chain[1]!)).toBe(false)
+    expect(checkClaim({ ...terms, anchors: [] }, 1, chain[1]!)).toBe(false)
     expect(checkClaim(terms, 1, chain[1]!.subarray(1))).toBe(false)
   })
 

@@ -93,7 +93,7 @@ describe('a chain of payment words', () => {
         expect(checkClaim(terms, index, hashParts('payword', chain.value(index)))).toBe(false)
       }
       expect(chain.value(paymentsMax)).toEqual(named('top'))
-      expect(() => chain.value(paymentsMax + 1)).toThrow(RangeError)
+      for (const index of [paymentsMax + 1, -1, 0.5]) expect(() => chain.value(index)).toThrow('no value of the chain')
     }
   })
 })

@@ -93,6 +93,11 @@ describe.each(names)('%s', name => {
     )
   })
 
+  it('opens nothing before a lock that is none', () => {
+    const bad = links.with(-1, { ...links.at(-1)!, lock: new Uint8Array(3) })
+    expect(openChain(suite, verifier, first, bad, signed.at(-1)!.signature, true)).toHaveLength(1)
+  })
+
   it('is pinned', () => {
     const key = suite.keyGen(named('pinned'))
     const [a, b] = [key.sign(named('a')), key.sign(named('b'))]
@@ -128,6 +133,19 @@ describe.each(['schnorr', 'bls'] as const)('%s, on arrival', name => {
       .with(1, { ...links[1]!, lock: links[0]!.lock })
     expect(verifier.verifyLocks(first, swapped)).toBe(false)
     expect(firstBadLock(verifier, first, swapped)).toBe(0)
+  })
+
+  it('refuses a commitment that is none, and signs only digests', () => {
+    const [one, commitment] = [links[0]!, Uint8Array.of(1)]
+    for (const [before, after] of [
+      [{ ...first, commitment }, one],
+      [first, { ...one, commitment }],
+    ] as const) {
+      expect(verifier.verifyLock(before, after, one.lock)).toBe(false)
+      expect(verifier.verifyLocks(before, [after])).toBe(false)
+    }
+    expect(firstBadLock(verifier, first, [])).toBeUndefined()
+    expect(() => lockSuite(name).keyGen(named('key')).sign(new Uint8Array(31))).toThrow('is 32 bytes')
   })
 
   it('refuses a chain under another key', () => {
