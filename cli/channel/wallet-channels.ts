@@ -135,9 +135,13 @@ export class WalletChannels {
     try {
       return await this.goOn(channel)
     } catch (error) {
+      const { code } = toMupibError(error)
       // once the ledger has opened it, an error is only the vendor's word
-      if (neverOpened.includes(toMupibError(error).code) && !this.store.certified(channel))
-        await this.store.drop(channel)
+      if (neverOpened.includes(code) && !this.store.certified(channel)) await this.store.drop(channel)
+      if (code === 'stopped')
+        throw new MupibError(code, 'the opening was interrupted, and the bank may hold the money', {
+          hint: `mupib channel open --channel ${channel}`,
+        })
       throw error
     }
   }

@@ -470,8 +470,10 @@ describe('a channel of a wallet', () => {
     })
     for (const alone of [true, false])
       await expect(closeChannel(pair.whose, channel, { alone, wait: false })).rejects.toMatchObject({ code: 'stopped' })
+    await expect(pair.open()).rejects.toMatchObject({ code: 'stopped', hint: expect.stringContaining('--channel') })
     show.mockRestore()
-    expect(await pair.pay(1)).toMatchObject({ served: 1 })
+    const once = { count: 1, rate: undefined, seconds: undefined, ahead: 1, out: undefined }
+    expect(await payChannel(pair.whose, channel, once, () => {})).toMatchObject({ served: 1 })
   })
 
   it('tells an old copy of the wallet what it is, whatever that tries', async () => {
