@@ -65,6 +65,7 @@ describe('a request', () => {
   it('ends when its time is over or its caller stops it', async () => {
     const url = await serve(() => {})
     await expect(ask(url, { limitMs: 20 })).rejects.toMatchObject({ code: 'timeout' })
+    await expect(ask(url, { limitMs: -5_000 })).rejects.toMatchObject({ code: 'timeout' })
     const ending = new AbortController()
     const asked = ask(url, { signal: ending.signal })
     ending.abort()

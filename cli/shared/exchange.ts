@@ -53,7 +53,9 @@ const closedCodes: readonly unknown[] = ['ECONNRESET', 'EPIPE']
 
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
 export async function exchange(request: HttpRequest): Promise<HttpReply> {
-  const { url, party, limitMs, signal } = request
+  const { url, party, signal } = request
+  // what is left of a caller's time may be negative, and then every timer would seem late
+  const limitMs = Math.max(0, request.limitMs)
   let failure: MupibError | undefined
   let sent: http.ClientRequest | undefined
   const end = (code: 'stopped' | 'timeout', message: string): void => {
