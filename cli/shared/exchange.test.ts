@@ -1,5 +1,6 @@
 import * as http from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { exchange, type HttpRequest } from './exchange.ts'
 
@@ -78,6 +79,17 @@ describe('a request', () => {
     const asked = ask(url, { limitMs: 500 })
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_700)
     expect(await asked).toMatchObject({ status: 200 })
+  })
+
+  it('takes a long reply in small packets', async () => {
+    const url = await serve(async (_request, response) => {
+      for (let packet = 0; packet < 1_000; packet++) {
+        response.write('x'.repeat(150))
+        await nextTurn()
+      }
+      response.end()
+    })
+    expect((await ask(url, { replyBytesMax: 150_000 })).body).toHaveLength(150_000)
   })
 
   it('takes no reply without end', async () => {

@@ -116,17 +116,24 @@ export const getJson = async <T>(page: string, origin: string, limitMs?: number)
   JSON.parse(await getText(page, origin, limitMs)) as T
 
 /**
- * Returns a counter for the pieces of a reply, each with the bytes that it took off the connection. HTTP allows any
- * amount of padding around a body, and a piece of one byte costs as much time and memory as hundreds of bytes in one.
+ * Counts the reads from a connection, and the parts that they hold. HTTP allows any amount of padding around a body,
+ * and a piece of one byte costs as much time and memory as hundreds of bytes in one. Most reads hold one part, so the
+ * two are not added up.
  */
-function createMeter(bodyBytesMax: number, refuse: (what: string) => void): (bytes: number) => void {
-  let pieces = 0
+function createMeter(bodyBytesMax: number, refuse: (what: string) => void) {
+  let reads = 0
+  let parts = 0
   let received = 0
-  return bytes => {
-    pieces += 1
-    received += bytes
+  const check = (pieces: number): void => {
     if (received > 2 * bodyBytesMax + framing.bytes) refuse('with too much padding')
     else if (pieces > framing.pieces + received / framing.bytesPerPiece) refuse('in too many pieces')
+  }
+  return {
+    onData({ length }: Buffer): void {
+      received += length
+      check(++reads)
+    },
+    onPart: (): void => check(++parts),
   }
 }
 
@@ -158,10 +165,9 @@ function attempt(
       reject(new MupibError('too_large', `${url} answers ${what}`))
       request.destroy()
     }
-    const count = createMeter(replyBytesMax, refuse)
-    const onData = ({ length }: Buffer): void => count(length)
+    const { onData, onPart } = createMeter(replyBytesMax, refuse)
     request.once('socket', socket => socket.off('data', cutIdle).prependListener('data', onData))
-    request.on('information', () => count(0))
+    request.on('information', onPart)
     request.once('response', response => {
       if (response.statusCode === 408) {
         reject(new Unanswered(request.reusedSocket))
@@ -175,7 +181,7 @@ function attempt(
         chunks.push(chunk)
         bytes += chunk.length
         if (bytes > replyBytesMax) refuse(`more than ${replyBytesMax} bytes`)
-        else count(0)
+        else onPart()
       })
       response.on('error', reject)
       response.once('end', () => {
