@@ -115,10 +115,12 @@ describe('a signed request', () => {
     expect(await tampered({ headers: { 'mupib-time': String(Date.now() - 400_000) } })).toBe('times')
     expect(await tampered({ headers: { 'mupib-to': 'bank/bank-2' } })).toBe('bad_signature')
     expect(await tampered({ headers: { 'mupib-to': 'auditor/bank' } })).toBe('bad_signature')
+    expect(await tampered({ headers: { 'mupib-to': 'constructor/bank' } })).toBe('bad_signature')
     expect(await tampered({ headers: { 'mupib-nonce': '00'.repeat(16) } })).toBe('bad_signature')
     expect(await tampered({ headers: { 'mupib-body': '00'.repeat(32) } })).toBe('bad_signature')
     expect(await tampered({ headers: { 'content-type': 'text/plain' } })).toBe('bad_input')
     expect(await tampered({ headers: { 'mupib-certificate': 'no certificate' } })).toBe('bad_certificate')
+    expect(await tampered({ headers: { 'mupib-certificate': 'A'.repeat(8_196) } })).toBe('too_large')
     expect(await tampered({ headers: { [`mupib-${proof}`]: 'x' } })).toBe('bad_signature')
     expect(received).toBe(before)
     expect(await tampered({})).toBe('answered')
@@ -152,8 +154,19 @@ describe('a signed request', () => {
     )
   })
 
+  it('is refused with a certificate that has not begun, or with any certificate of a member that has ended', async () => {
+    const { der, facts } = (await party('bank', 'bank', 30, 'spare')).certificate
+    expect(() => new CertificateChecks(roots()).check(der, ['bank'], facts.notBefore - 1)).toThrow('not valid now')
+    const member = { name: 'bank', role: 'bank', certificate: bank.certificate.facts, tokenValue: 1n } as const
+    const told = new Members({ members: [member] })
+    const heading = { network, signer: root.facts.fingerprint, number: 1, previous: zeroDigest }
+    told.apply({ kind: 'membership', action: 'end', ...heading, ...member })
+    expect(() => new CertificateChecks(roots(), told).check(der, ['bank'], undefined)).toThrow('was revoked')
+  })
+
   it('lets whoever holds the service’s key act as its operator, and nobody else', async () => {
     expect(await signedCall(as(bank), peer(), 'POST', '/deposits', { a: 1 })).toEqual({ by: 'bank', body: { a: 1 } })
+    expect(await code(signedCall(as(bank), peer(), 'GET', '/account'))).toBe('wrong_role')
     const namesake = await party('bank', 'vendor')
     expect(await code(signedCall(as(namesake), peer(), 'POST', '/deposits', {}))).toBe('wrong_role')
   })

@@ -178,7 +178,7 @@ export function readRequest(
 ): ReceivedRequest {
   const certificate = certificateBytes(headerOf(headers, signedHeaders.certificate, /./))
   const [role, name] = headerOf(headers, signedHeaders.to, /^[a-z]+\/[^/]+$/).split('/') as [Role, string]
-  if (roles[role] === undefined)
+  if (!Object.hasOwn(roles, role))
     throw new MupibError('bad_signature', `"${role}" is no role`, { field: signedHeaders.to })
   const bodyBytes = announcedBytes(headers)
   // nothing covers the type, so only this one is possible, and a request with another gets no signed refusal
