@@ -106,5 +106,7 @@ describe('mupib', () => {
     expect(complete('mupib', 'node', 'start', '--conf')).toEqual(['--config'])
     expect(complete('mupib', '--dir', '/tmp', 'node', 'che')).toEqual(['check'])
     expect(complete('mupib', 'node', 'start', '--config', '/et')).toEqual(['/etc'])
+    // zsh runs the same function, and takes a name after the colon of a slice for a modifier
+    expect(bash.output).not.toMatch(/\[@\]:\d+:[A-Za-z]/)
   })
 })

@@ -21,7 +21,7 @@ function collect(command: Command, path: readonly string[], out: Words[], valued
   for (const child of inner) collect(child, [...path, child.name()], out, valued)
 }
 
-// zsh reserves the names `path` and `words`
+// zsh reserves the names `path` and `words`, and takes a bare name after a colon for a modifier
 function bashScript(entries: readonly Words[], valued: ReadonlySet<string>): string {
   const paths = entries.filter(({ path }) => path !== '').map(({ path }) => `'${path}'`)
   const cases = entries.map(({ path, choices }) => `    '${path}') choices='${choices.join(' ')}' ;;`)
@@ -29,7 +29,7 @@ function bashScript(entries: readonly Words[], valued: ReadonlySet<string>): str
 _mupib() {
   local at='' word='' before='' choices='' current="\${COMP_WORDS[COMP_CWORD]}"
   COMPREPLY=()
-  for word in "\${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
+  for word in "\${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}"; do
     case "$before" in
       ${[...valued].join('|')}) before='' ; continue ;;
     esac
