@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { deadline } from './deadline.ts'
 import { collectGarbage } from './testing/garbage.ts'
 
@@ -21,4 +21,14 @@ it('ends early with any of the other signals', () => {
   const signal = deadline(100_000, ending.signal)
   ending.abort(new Error('enough'))
   expect(signal.reason).toEqual(new Error('enough'))
+})
+
+it('may be further away than one timer can wait', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const signal = deadline(3e9)
+  vi.advanceTimersByTime(3e9 - 1)
+  expect(signal.aborted).toBe(false)
+  vi.advanceTimersByTime(1)
+  expect(signal.aborted).toBe(true)
 })
