@@ -6,8 +6,11 @@ import * as path from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
-import { toHex } from '../../proto/bytes.ts'
+import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { certificateToPem } from '../../proto/certificates.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
 import { openBankHome } from '../bank/home.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { ownService } from '../shared/http.ts'
@@ -129,4 +132,35 @@ it('makes a copy that opens if the config names its own files by way of the fold
   for (const name of ['genesis.json', 'peers.json']) fs.copyFileSync(path.join(net.dir, name), path.join(folder, name))
   const made = await backUpParty(folder, path.join(net.dir, 'backups', 'thursday'))
   expect(openBankHome(made.folder).name).toBe('bank')
+})
+
+it('makes no copy below a file, and none that would share a file or a store with the original', async () => {
+  const refused = (code: string, text: string) => ({ code, message: expect.stringContaining(text) })
+  const below = backUpParty(writeHome(net, 'bank'), path.join(net.genesisFile, 'friday'))
+  await expect(below).rejects.toMatchObject(refused('usage', 'is no folder'))
+  const place = path.join(net.dir, 'friday')
+  for (const config of [{ genesis: net.genesisFile }, { store: '../store' }]) {
+    const shared = backUpParty(writeHome(net, 'bank', config), place)
+    await expect(shared).rejects.toMatchObject(refused('bad_config', 'a copy would share'))
+  }
+  expect(fs.existsSync(place)).toBe(false)
+})
+
+it("copies a till's channels and the file that it sells, and no wallet", async () => {
+  const folder = writeHome(net, 'auditor', { channels: { file: 'film' } })
+  const certify = async (role: 'user' | 'vendor', key = keyOf('auditor')): Promise<void> => {
+    const { certificate } = await identify(net, role, 'cinema', key)
+    fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
+  }
+  fs.writeFileSync(path.join(folder, 'film'), 'frames')
+  for (const store of ['store', 'channels'])
+    await (await openLevelDatabase(path.join(folder, store), { genesisHash: bytesOfHex(net.ledger.network) })).close()
+  const place = path.join(net.dir, 'saturday')
+  await certify('user')
+  await expect(backUpParty(folder, place)).rejects.toThrow('is not of a bank, an auditor or a till')
+  await certify('vendor', keyOf('another'))
+  await expect(backUpParty(folder, place)).rejects.toThrow('is not the key of the certificate')
+  await certify('vendor')
+  const made = await backUpParty(folder, place)
+  expect(fs.readdirSync(made.folder)).toEqual(expect.arrayContaining(['channels', 'film', 'store']))
 })

@@ -8,6 +8,7 @@ import { identityOf, openPartyHome, type PartyHome, readOwnCertificate, runningS
 import { toMupibError } from '../shared/errors.ts'
 import { besideFile, readConfig, readJson, statOf } from '../shared/files.ts'
 import { ownService } from '../shared/http.ts'
+import { outputFolder } from '../shared/output-paths.ts'
 import { makeWhole } from '../shared/own-folders.ts'
 import { copyFolder, copyStores } from '../shared/store-copies.ts'
 
@@ -24,12 +25,13 @@ export interface BackupMade {
 }
 
 /**
- * Copies a party's folder and the files that its config names. Throws `bad_config`, `bad_input` if `to` exists, and
- * whatever copying a store throws.
+ * Copies a party's folder and the files that its config names. Throws `bad_config`, `bad_input` if `to` exists, `usage`
+ * or `permission` if it cannot be made, and whatever copying a store throws.
  */
 export async function backUpParty(dir: string, to: string): Promise<BackupMade> {
   const target = resolve(to)
   if (statOf(target)) throw new MupibError('bad_input', `${target} is there already`, { hint: 'name another folder' })
+  outputFolder(target)
   const file = resolve(dir, 'config.json')
   const { home, named } = openAnyHome(file)
   const files = named.map(path => besideFile(file, path))
