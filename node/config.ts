@@ -3,7 +3,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { type ErrorCode, MupibError } from '../proto/errors.ts'
-import { type Genesis, parseGenesis, validatorIndexOf } from '../proto/genesis.ts'
+import { type Genesis, parseGenesis } from '../proto/genesis.ts'
 import { type SigningKey, seedBytes, signingKeyFromSeed } from '../proto/keys.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
@@ -77,7 +77,16 @@ export function readValidatorConfig(file: string): ValidatorConfig {
     fail(file, 'listen', 'a list of multiaddrs, e.g. ["/ip4/127.0.0.1/tcp/0"]')
   const http = config.http as Fields | undefined
   const port = http?.port
-  if (typeof http?.host !== 'string' || typeof port !== 'number' || !Number.isInteger(port) || port < 0 || port > 65535)
+  const host = http?.host
+  // with an empty host, Node listens on every address of the machine
+  if (
+    typeof host !== 'string' ||
+    host === '' ||
+    typeof port !== 'number' ||
+    !Number.isInteger(port) ||
+    port < 0 ||
+    port > 65535
+  )
     fail(file, 'http', '{"host": "127.0.0.1", "port": 0 to 65535}')
   const logLevel = (config.logLevel ?? 'info') as LogLevel
   if (!logLevels.includes(logLevel)) fail(file, 'logLevel', logLevels.join(', '))
@@ -87,8 +96,8 @@ export function readValidatorConfig(file: string): ValidatorConfig {
     store: at('store'),
     peers: at('peers'),
     listen: listen as string[],
-    http: { host: http.host, port },
-    runFile: path.resolve(folder, typeof config.runFile === 'string' ? config.runFile : 'run.json'),
+    http: { host, port },
+    runFile: config.runFile === undefined ? path.join(folder, 'run.json') : at('runFile'),
     logLevel,
   }
 }
@@ -129,7 +138,7 @@ export function readIdentity(file: string): Identity {
 /** Returns the index in genesis of the validator with this key. Throws `bad_config` if there is none. */
 export function ownIndex(genesis: Genesis, { key }: Identity, file: string): number {
   const self = genesis.validators.findIndex(({ publicKey }) => Buffer.compare(publicKey, key.publicKey) === 0)
-  if (self < 0 || validatorIndexOf(genesis, genesis.validators[self]!.peerId) !== self)
+  if (self < 0)
     throw new MupibError('bad_config', `the key in ${file} is no validator's of this genesis`, {
       hint: 'check that config and genesis belong together',
     })
@@ -140,7 +149,8 @@ export function ownIndex(genesis: Genesis, { key }: Identity, file: string): num
 export function readPeers(file: string): ReadonlyMap<string, readonly string[]> {
   const fields = parseJson(readTextFile(file, 'the peers file'), file)
   const peers = new Map<string, readonly string[]>()
-  if (typeof fields !== 'object' || fields === null) fail(file, '(all)', '{"NAME": ["/ip4/…/tcp/…"]}')
+  if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
+    fail(file, '(all)', '{"NAME": ["/ip4/…/tcp/…"]}')
   for (const [name, addresses] of Object.entries(fields)) {
     if (!Array.isArray(addresses) || !addresses.every(address => typeof address === 'string'))
       fail(file, name, 'a list of multiaddrs')
