@@ -1,6 +1,6 @@
 // `node rejoin`: the operator allows a store that may have lost votes to vote again, in views beyond all votes that
 // others hold of it.
-import { createInterface } from 'node:readline/promises'
+import { createInterface } from 'node:readline'
 import { readGenesis, readIdentity, readValidatorConfig } from '../../node/config.ts'
 import { allowRejoin, isSuspended } from '../../node/replica/journal.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
@@ -18,7 +18,11 @@ ${faultsTolerated(validators)} of the ${validators} validators lie or have lost 
 async function confirmed(question: string): Promise<boolean> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   try {
-    return /^y(es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim())
+    const answer = await new Promise<string>(resolve => {
+      // Ctrl-C and Ctrl-D close it without an answer
+      terminal.once('close', () => resolve('')).question(`${question} [y/N] `, resolve)
+    })
+    return /^y(es)?$/i.test(answer.trim())
   } finally {
     terminal.close()
   }
