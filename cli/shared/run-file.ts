@@ -24,7 +24,8 @@ export function isAlive(pid: number): boolean {
 export function readRunFile(file: string): RunInfo | undefined {
   if (statOf(file) === undefined) return undefined
   const value = readJson(file, 'bad_config') as Partial<RunInfo> | null
-  if (typeof value?.pid !== 'number' || typeof value.http !== 'string')
+  // a signal to 0 or below goes to a whole group of processes
+  if (typeof value?.pid !== 'number' || value.pid < 1 || typeof value.http !== 'string')
     throw new MupibError('bad_config', `${file} is not what a running process writes`, { hint: 'remove it' })
   if (!isAlive(value.pid)) return undefined
   return {
