@@ -65,6 +65,9 @@ export function addressesOf({ dir, http, config }: Asked): string[] {
 
 export type ValidatorStatus = Record<string, unknown>
 
+/** A validator that takes longer to tell its status counts as silent, so that it does not hide those of the others. */
+const silentMs = 5_000
+
 /** Returns the status of all validators in a directory, including dead ones. */
 export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
   return Promise.all(
@@ -72,7 +75,7 @@ export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
       const running = readRunFile(runFile)
       if (!running) return { name, state: 'dead' }
       try {
-        return await call<ValidatorStatus>(running.http, 'GET', '/status')
+        return await call<ValidatorStatus>(running.http, 'GET', '/status', undefined, { limitMs: silentMs })
       } catch {
         return { name, state: 'silent', pid: running.pid }
       }

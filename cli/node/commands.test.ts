@@ -1,0 +1,71 @@
+// A validator's commands in this process: a question on a terminal, and validators that do not answer.
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { readGenesis } from '../../node/config.ts'
+import { openHome } from '../../node/home.ts'
+import { mayRejoin } from '../../node/replica/journal.ts'
+import { metaKey } from '../../node/storage/keys.ts'
+import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
+import { rejoinNode } from './rejoin.ts'
+import { addressesOf, networkStatus } from './status.ts'
+
+const dir = mkdtempSync(join(tmpdir(), 'mupib-node-'))
+let network: SoloNetwork
+
+beforeAll(async () => {
+  network = await writeSoloNetwork(dir)
+})
+afterEach(() => void vi.useRealTimers().restoreAllMocks())
+afterAll(() => rmSync(dir, { recursive: true, force: true }))
+
+it.each([
+  ['\n', 'refused'],
+  // Ctrl-D
+  ['', 'refused'],
+  ['y\n', 'allowed'],
+])('rejoin on a terminal: %j is %s', async (typed, result) => {
+  const open = async () => (await openHome(join(network.folder, 'store'), readGenesis(network.genesis))).database
+  const before = await open()
+  await before.write([{ type: 'put', key: metaKey('suspended'), value: new Uint8Array(8) }], { sync: true })
+  await before.close()
+  vi.spyOn(process, 'stdin', 'get').mockReturnValue(
+    Object.assign(new PassThrough().end(typed), { isTTY: true }) as never,
+  )
+  vi.spyOn(process, 'stderr', 'get').mockReturnValue(new PassThrough() as never)
+  const rejoining = rejoinNode(network.config, { yes: false, progress: () => {} })
+  expect(
+    await rejoining.then(
+      () => 'allowed',
+      error => error.code,
+    ),
+  ).toBe(result)
+  const after = await open()
+  onTestFinished(() => after.close())
+  expect(mayRejoin(after)).toBe(result === 'allowed')
+})
+
+it('status calls a validator silent that does not answer within seconds', async () => {
+  const server = createServer(socket => socket.resume()).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const http = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  writeFileSync(join(network.folder, 'run.json'), JSON.stringify({ pid: process.pid, http }))
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+  const status = networkStatus(network.folder)
+  vi.advanceTimersByTime(5_000)
+  expect(await status).toEqual([{ name: 'v1', state: 'silent', pid: process.pid }])
+})
+
+it('status refuses an address or a run file that is none', () => {
+  expect(() => addressesOf({ dir, http: 'a b' })).toThrow(expect.objectContaining({ code: 'usage' }))
+  const http = 'http://127.0.0.1:1'
+  for (const run of [null, { pid: 1 }, { pid: '1', http }, { pid: 0, http }, { pid: -1, http }]) {
+    writeFileSync(join(network.folder, 'run.json'), JSON.stringify(run))
+    expect(() => addressesOf({ dir })).toThrow('is not what a running process writes')
+  }
+})
