@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest'
+import { readHome } from '../../node/home.ts'
 import { type Answer, answerOf } from '../../node/ledger/leaves.ts'
 import {
   ChainStore,
@@ -109,6 +110,29 @@ const verify = (database: Database) => verifyChain(new ChainStore(database), gen
 const stored = (made: readonly Made[], height: number, changes: Partial<StoredBlock>): WriteOp[] =>
   finalBlockOperations({ ...made[height]!.stored, ...changes }, [], []).slice(0, 2)
 
+type Header = StoredBlock['block']['header']
+
+/** Stores a block with another header at a height. */
+function headed(made: readonly Made[], height: number, changes: Partial<Header>): WriteOp[] {
+  const { header, records } = made[height]!.stored.block
+  const block = createBlock({ ...header, ...changes }, records)
+  return [{ type: 'put', key: blockKey(height), value: firstValue(stored(made, height, { block })) }]
+}
+
+/** Stores another answer to the record of block 2, as if it were at this height. */
+function answered(made: readonly Made[], changes: Partial<Answer>, height = 2, place = 0): WriteOp[] {
+  const answer = { ...made[2]!.answers[0]!, ...changes }
+  const key = toHex(answerKey(answer.record))
+  const operations = finalBlockOperations(made[height]!.stored, Array(place + 1).fill(answer), [])
+  return operations.filter(operation => toHex(operation.key) === key)
+}
+
+/** Stores other roots in block 2, with the outcome that they give. */
+function rooted(made: readonly Made[], changes: Partial<StoredBlock>): WriteOp[] {
+  const { verdictRoot, stateRoot, historyRoot } = { ...made[2]!.stored, ...changes }
+  return stored(made, 2, { ...changes, outcome: outcomeOf(verdictRoot, stateRoot, historyRoot) })
+}
+
 describe('verifyChain', () => {
   it('takes a chain that holds, and counts what is in it', async () => {
     expect(await verify(await chainWith(() => []))).toEqual({
@@ -135,11 +159,7 @@ describe('verifyChain', () => {
       /block 2: its roots are not those of its outcome/,
     ],
     'another outcome than the child certifies': [
-      made => {
-        const stateRoot = digestOfName('other')
-        const { verdictRoot, historyRoot } = made[2]!.stored
-        return stored(made, 2, { stateRoot, outcome: outcomeOf(verdictRoot, stateRoot, historyRoot) })
-      },
+      made => rooted(made, { stateRoot: digestOfName('other') }),
       /block 3: it certifies another outcome of the block before it/,
     ],
     'a history that is not that of the blocks before': [
@@ -190,6 +210,33 @@ describe('verifyChain', () => {
       },
       /block 2, record [0-9a-f]{64}: its answer is not the certified one/,
     ],
+    'another first block': [made => headed(made, 0, { time: 1 }), /block 0: it is not of this genesis/],
+    'a block of another network': [
+      made => headed(made, 2, { network: zeroDigest }),
+      /block 2: it is of another network/,
+    ],
+    'a block of another height': [made => headed(made, 2, { height: 7 }), /block 2: it says that it is block 7/],
+    'a view that stands still': [made => headed(made, 2, { view: 2 }), /block 2: view and time/],
+    'a time that stands still': [made => headed(made, 2, { time: genesis.time + 5 }), /block 2: view and time/],
+    'another root of the history': [made => rooted(made, { historyRoot: zeroDigest }), /block 2: its history/],
+    'too few answers': [made => stored(made, 2, { leafHashes: [] }), /block 2: records and answers differ/],
+    'an answer of another height': [made => answered(made, {}, 1), /its answer is of another place/],
+    'an answer of another place': [made => answered(made, {}, 2, 1), /its answer is of another place/],
+    'a certified answer to another record': [
+      made => {
+        const { leaf } = recordOf(98).answer
+        const leafHashes = [recordLeafHash(leaf)]
+        return [
+          ...rooted(made, { leafHashes, verdictRoot: toHex(merkleRoot(leafHashes)) }),
+          ...answered(made, { leaf }),
+        ]
+      },
+      /its answer is to another record/,
+    ],
+    'a transaction that was not certified': [
+      made => answered(made, { transactions: [bytes] }),
+      /its transactions are not the certified ones/,
+    ],
     'a missing record': [
       made => [{ type: 'delete', key: recordKey(made[1]!.records[0]!.digest) }],
       /the bytes of [0-9a-f]{64} are missing/,
@@ -207,6 +254,25 @@ describe('verifyChain', () => {
   it.each(Object.entries(damages))('finds %s', async (_, [change, message]) => {
     const damaged = verify(await chainWith(change))
     await expect(damaged).rejects.toMatchObject({ code: 'store_corrupt', message: expect.stringMatching(message) })
+  })
+})
+
+describe('a validator does not start from a newest block', () => {
+  const unsigned = ({ stored: { finality } }: Made) => ({
+    finality: {
+      steps: [],
+      certificate: { ...finality!.certificate, signatures: finality!.certificate.signatures.slice(1) },
+    },
+  })
+
+  it.each<[string, (made: readonly Made[]) => Partial<StoredBlock>, string]>([
+    ['with another state', () => ({ stateRoot: zeroDigest }), 'does not fit its state root'],
+    ['without a certificate', () => ({ finality: undefined }), 'nothing proves'],
+    ["with another's certificate", made => ({ finality: made[1]!.stored.finality }), 'nothing proves'],
+    ['that no quorum signed', made => unsigned(made[3]!), 'does not hold'],
+  ])('%s', async (_, change, why) => {
+    const reading = readHome(await chainWith(made => stored(made, 3, change(made))), genesis, network)
+    await expect(reading).rejects.toMatchObject({ code: 'store_corrupt', message: expect.stringContaining(why) })
   })
 })
 
