@@ -1,7 +1,6 @@
 // `mupib-proof/1`: what the ledger decided about a record, a payment or a token.
 
 import { toHex } from '../../proto/bytes.ts'
-import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Proved, parseProof, verifyProof } from '../../proto/proof.ts'
@@ -72,7 +71,6 @@ export function verifyProofFile(text: string, file: string, genesis: Genesis): V
   const proved = verifyProof(readForm(parseProof, text, file), genesis)
   const { network, height, time, block, validators, record, transaction, token } = proved
   const { record: digest, user, ...rest } = record
-  if (!Number.isSafeInteger(time)) throw new MupibError('bad_proof', 'a block without a time')
   const result: VerifiedProof = {
     holds: true,
     statement: statementOf(genesis, proved),

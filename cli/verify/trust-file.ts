@@ -19,6 +19,7 @@ import {
   trustModels,
 } from '../../proto/records.ts'
 import { explain } from '../auditor/trust.ts'
+import { proving } from '../evidence/verifier.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
 
 export const trustFormat = 'mupib-trust/1'
@@ -103,11 +104,10 @@ const isBlock = (signed: SignedRecord<LedgerRecord>): signed is SignedRecord<Tok
   signed.record.kind === 'tokenBlock'
 
 /** Finds the record in which the auditor fixed its terms: one of the blocks, and its first for the user. */
-function firstBlock({ firstRecord, terms, user }: TrustFile, records: ReadonlySet<string>): TokenBlock {
-  const signed = decodeRecord(firstRecord)
+function firstBlock({ firstRecord, terms }: TrustFile, records: ReadonlySet<string>): TokenBlock {
+  const signed = proving('the first record', () => decodeRecord(firstRecord))
   if (!isBlock(signed) || !records.has(signed.digest)) return fail('the first record is none of the decided blocks')
   const { record } = signed
-  if (!bytesEqual(record.user, bytesOfHex(user))) return fail('the first record is of another user')
   const fixed = record.terms
   if (!fixed || fixed.w0 !== terms.w0 || fixed.model !== terms.model || fixed.rounding !== terms.rounding)
     return fail('the auditor fixed other terms for the user')

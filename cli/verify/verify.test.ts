@@ -1,0 +1,60 @@
+// What proofs and trust histories say, and what they cannot be made to say.
+import { expect, it } from 'vitest'
+import type { TestNetwork } from '../../node/testing/client.ts'
+import { toHex } from '../../proto/bytes.ts'
+import { zeroDigest } from '../../proto/hash.ts'
+import { createProof, proofToJson } from '../../proto/proof.ts'
+import { revoke } from '../testing/bank.ts'
+import { Scene } from '../testing/evidence.ts'
+import { altered } from '../testing/homes.ts'
+import { verifyProofFile } from './proof-file.ts'
+import { trustFormat, verifyTrustFile } from './trust-file.ts'
+
+/** Returns the record that the ledger decided last, in hex, and its proof. */
+function last({ ledger, network }: Scene) {
+  const { digest } = ledger.order.at(-1)!
+  const proof: unknown = JSON.parse(proofToJson(createProof(ledger.answers.get(digest)!, network)))
+  return { record: toHex(ledger.records.get(digest)!), proof }
+}
+
+it('a trust history holds only with the terms of the first block', async () => {
+  const scene = await Scene.set()
+  const tokens = scene.issue(3)
+  const publication = last(scene)
+  const [first, second, third] = tokens.map(token => {
+    scene.decide([scene.pay([token])])
+    return last(scene)
+  })
+  const terms = { w0: 100, model: 'neutral', rounding: 'floor' }
+  const heading = { format: trustFormat, network: scene.network, user: toHex(scene.alice.key.publicKey) }
+  const file = { ...heading, terms, firstRecord: first!.record, steps: [first!.proof, second!.proof] }
+  const verify = (lie = {}) => verifyTrustFile(JSON.stringify({ ...file, ...lie }), 'file', scene.ledger.genesis)
+  expect(verify().result).toMatchObject({ gamma: 0, blockSize: 100 })
+  for (const [lie, why] of [
+    [{ network: zeroDigest }, 'of another network'],
+    [{ steps: [publication.proof] }, 'step 1 decides no block'],
+    [{ firstRecord: '00' }, 'the first record: '],
+    [{ firstRecord: publication.record }, 'none of the decided blocks'],
+    [{ firstRecord: third!.record }, 'none of the decided blocks'],
+    [{ firstRecord: second!.record }, 'other terms'],
+    [{ terms: { ...terms, model: 'pessimistic' } }, 'other terms'],
+    [{ terms: { ...terms, rounding: 'carry' } }, 'other terms'],
+  ] as const)
+    expect(() => verify(lie)).toThrow(
+      expect.objectContaining({ code: 'bad_proof', message: expect.stringContaining(why) }),
+    )
+})
+
+it('a proof says how much of a payment is valid, and that a record was refused', async () => {
+  const scene = await Scene.set()
+  const { ledger } = scene
+  const says = (text: string): string => verifyProofFile(text, 'file', ledger.genesis).result.statement
+  const [a, b, c] = scene.issue(3)
+  const payment = scene.pay([a!, b!, altered(c!)])
+  expect(says(proofToJson(scene.decide([payment])(0)))).toBe(
+    `payment ${scene.digest(payment)}: 2 of 3 tokens are valid`,
+  )
+  for (const certificate of ['ab', 'cd'])
+    revoke({ ledger, genesis: ledger.genesis } as TestNetwork, certificate.repeat(32))
+  expect(says(JSON.stringify(last(scene).proof))).toBe('the ledger refused this revocation: number_used')
+})
