@@ -356,6 +356,10 @@ it('users and vendors make evidence of the files that they have', async () => {
     ['bad_input', 'stolen_payload', { proof }],
   ] as const)
     expect(() => make(kind, inputs)).toThrow(expect.objectContaining({ code }))
+  for (const vendorCertificate of ['AAAA', 'A'.repeat(10_000)]) {
+    const damaged = file('damaged.json', { ...JSON.parse(fs.readFileSync(plain, 'utf8')), vendorCertificate })
+    expect(() => make('double_selling', { presentation: other, other: damaged })).toThrow(`${damaged} cannot be read`)
+  }
   expect(fs.existsSync(made)).toBe(false)
   const validator = createServer({ identity: kiosk, checks: new CertificateChecks(kiosk.roots) })
   validator.get('/evidence', { config: { access: 'anyone' } }, async () => [])

@@ -1,7 +1,7 @@
 // `evidence make`: lets users and vendors make evidence from their own files. Writes nothing that is not valid.
 import { readGenesis } from '../../node/config.ts'
 import { fromHex } from '../../proto/bytes.ts'
-import { parseCertificate } from '../../proto/certificates.ts'
+import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { decodeMisconduct, type MisconductKind } from '../../proto/channel/misconduct.ts'
 import { decodeTerms } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -81,7 +81,7 @@ function reading<T>(file: string, read: () => T): T {
   } catch (cause) {
     if (
       !(cause instanceof MupibError) ||
-      !['bad_proof', 'bad_input', 'malformed', 'bad_certificate'].includes(cause.code)
+      !['bad_proof', 'bad_input', 'malformed', 'bad_certificate', 'too_large'].includes(cause.code)
     )
       throw cause
     throw new MupibError('bad_input', `${file} cannot be read: ${cause.message}`, { ...cause.fields, cause })
@@ -111,12 +111,14 @@ function readStatement<K extends StatementKind>(
   })
 }
 
-/** Returns the DER of certificates found beside the statements. */
-const vendorCertificatesIn = (files: readonly string[]): Uint8Array[] =>
+/** Returns the certificates found beside the statements. */
+const vendorCertificatesIn = (files: readonly string[]): Certificate[] =>
   files.flatMap(file => {
     const given = readFile(file)
-    const der = reading(file, () => vendorCertificateIn(given))
-    return der ? [der] : []
+    return reading(file, () => {
+      const der = vendorCertificateIn(given)
+      return der ? [parseCertificate(der)] : []
+    })
   })
 
 /**
@@ -173,10 +175,7 @@ export function makeEvidence(kind: string, inputs: Inputs, genesisFile: string, 
   const genesis: Genesis = readGenesis(genesisFile)
   const claim = claimOf(made, inputs, genesisHash(genesis))
   const beside = made === 'double_selling' ? vendorCertificatesIn([inputs.presentation!, inputs.other!]) : []
-  const certificates = [
-    ...(inputs.certificate ?? []).map(readOwnCertificate),
-    ...beside.map(der => parseCertificate(der)),
-  ]
+  const certificates = [...(inputs.certificate ?? []).map(readOwnCertificate), ...beside]
   const { id, json } = createFinding(claim, certificates, genesis)
   // parsed again, as everybody else will read it
   const { guilty, statement } = verifyEvidence(parseEvidence(json), genesis)
