@@ -131,6 +131,9 @@ describe('evidence', () => {
           expect(() => verifyFile(file, genesisFile)).toThrow(expect.objectContaining({ code: 'bad_proof' }))
         else expect(verifyFile(file, genesisFile).result).toMatchObject({ holds: true, network: 'test-net', kind })
       }
+      await expect(showEvidence({ dir, http }, finding.id.slice(0, 3))).rejects.toMatchObject({ code: 'usage' })
+      // an empty list would say that nobody cheated
+      await expect(listEvidence({ dir, http: 'http://127.0.0.1:1' })).rejects.toMatchObject({ code: 'unreachable' })
       write(slander)
       expect(() => verifyFile(file, genesisFile)).toThrow(expect.objectContaining({ code: 'bad_proof' }))
       write({ ...found, kind: 'nothing' })

@@ -3,6 +3,7 @@ import type { TestNetwork } from '../../node/testing/client.ts'
 import { createBlock, encodeProposal, type Proposal, signProposal } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
+import { createProof } from '../../proto/proof.ts'
 import { digestOfName, keyOf, start } from '../../proto/testing/fixtures.ts'
 import { admit, identify } from '../testing/bank.ts'
 import { forged, Scene } from '../testing/evidence.ts'
@@ -241,6 +242,12 @@ describe('auditors', () => {
     for (const payment of [1, 2])
       expect(judge({ kind: 'forgery', proof: prove(payment) })).toEqual(as('auditor', 'auditor'))
     for (const payment of [0, 3]) refuse({ kind: 'forgery', proof: prove(payment) }, /the holder did sign/)
+    scene.giveBack(scene.issue(1))
+    const returned = scene.ledger.answers.get(scene.ledger.order.at(-1)!.digest)!
+    refuse(
+      { kind: 'forgery', proof: createProof(returned, scene.network, { transaction: 0 }) },
+      /no block of an auditor/,
+    )
   })
 
   it('are held to their authorizations, and not to those that follow from a verdict', () => {
@@ -299,8 +306,8 @@ describe('auditors', () => {
   })
 })
 
-function proposal(content: string, key = keyOf('validator-1')): Uint8Array {
-  const parts = { height: 3, view: 5, parent: zeroDigest, parentOutcome: zeroDigest, time: start }
+function proposal(content: string, key = keyOf('validator-1'), view = 5): Uint8Array {
+  const parts = { height: 3, view, parent: zeroDigest, parentOutcome: zeroDigest, time: start }
   const block = createBlock({ network: scene.network, ...parts }, [digestOfName(content)])
   const signature = signProposal(scene.network, block, key)
   const whole: Proposal = { block, signature, parentCertificate: undefined, nullifications: [] }
@@ -324,6 +331,8 @@ describe('validators', () => {
     expect(judge(proposals(proposal('b')))).toEqual(as('validator-1', 'validator'))
     refuse(proposals(proposal('a')), /one block/)
     refuse(proposals(proposal('b', keyOf('validator-0'))), /leader/)
+    // it leads again four views later
+    refuse(proposals(proposal('b', keyOf('validator-1'), 9)), /two views/)
     const digests = { signer: scene.bank, first: digestOfName('a'), second: digestOfName('b') }
     refuse({ kind: 'number_reuse', record: 'publication', number: 3, ...digests }, /their word, not a proof/)
   })
