@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -103,6 +103,45 @@ it('renew refuses a missing folder before it asks the ledger', async () => {
   const out = join(folder, 'missing', 'certificate.pem')
   const renewing = renew({ dir: network.dir, limitMs: 1, progress: () => {} }, 'bank', { out, days: 1 })
   await expect(renewing).rejects.toEqual(withCode('usage'))
+})
+
+it('wrong arguments are refused, and replace no key and no certificate', async () => {
+  const asking = { dir: network.dir, limitMs: 1, progress: () => {} }
+  const options = { role: 'bank', out: join(folder, 'other'), days: 1 } as const
+  const { file, key } = await issue(asking, 'other', options)
+  for (const [command, why] of [
+    [() => issue(asking, '../up', options), 'is no name'],
+    [() => issue(asking, 'third', options), `${key} is there already`],
+    [() => issue(asking, 'third', { ...options, publicKey: 'ab'.repeat(32) }), `${file} is there already`],
+    [() => renew(asking, 'bank', { days: 1, out: file! }), 'is not the certificate of bank'],
+    [() => revoke(asking, 'bank', 'é'.repeat(129)), 'a reason is at most'],
+    [() => revoke(asking, 'bank', 'two\nlines'), 'a reason is at most'],
+  ] as const)
+    await expect(command()).rejects.toMatchObject({ code: 'usage', message: expect.stringContaining(why) })
+})
+
+it("works from its own folder, but not from a validator's or with the key of another network", async () => {
+  expect(openAuthorityHome({ dir: join(network.dir, 'authority') }).root.name).toBe('authority')
+  expect(() => openAuthorityHome({ dir: network.folder })).toThrow('no key of an authority')
+  const { genesis } = await writeSoloNetwork(join(folder, 'foreign'))
+  expect(() => openAuthorityHome({ dir: network.dir, genesis })).toThrow(withCode('bad_key'))
+})
+
+it('a record file that is damaged is named, and not submitted', () => {
+  const home = openAuthorityHome({ dir: network.dir })
+  const file = join(home.folder, 'pending-revocation.json')
+  const bytes = toHex(revocation(1).signed.bytes)
+  const changed = bytes.replace(toHex(Buffer.from('stolen')), toHex(Buffer.from('broken')))
+  for (const damage of [
+    { bytes: 'x' },
+    { bytes: bytes.slice(0, 100) },
+    { bytes: changed },
+    { bytes, certificate: 'x' },
+  ]) {
+    writeFileSync(file, JSON.stringify(damage))
+    const refusal = { code: 'bad_input', message: expect.stringContaining(file) }
+    expect(() => readPending(home, 'revocation')).toThrow(expect.objectContaining(refusal))
+  }
 })
 
 describe('revoke refuses what it would have no effect on', () => {

@@ -307,3 +307,20 @@ it("revoking a user's certificate for a member's key leaves the member alone", a
   fs.writeFileSync(file, certificateToPem(certificate))
   expect(await revoke(asking, file, 'not hers')).toMatchObject({ certificate: certificate.facts.fingerprint })
 })
+
+it('admits a new bank only with a token value, and an auditor only without', async () => {
+  const { net, asking, issued } = await start()
+  const bank = await issued('new-bank', 'bank', keyOf('new bank').publicKey)
+  for (const options of [{}, { tokenValue: '0' }, { tokenValue: String(2n ** 63n) }])
+    await expect(admit(asking, bank.file, options)).rejects.toThrow('a new bank needs --token-value')
+  const auditor = await issued('new-auditor', 'auditor', keyOf('new auditor').publicKey)
+  await expect(admit(asking, auditor.file, { tokenValue: '1' })).rejects.toThrow('only a bank has a token value')
+  expect(net.ledger.order).toEqual([])
+})
+
+it('a waiting record that the ledger refuses does not stand in the way of the next', async () => {
+  const { net, asking } = await start()
+  await revoke(asking, 'auditor', 'stolen')
+  await interrupted(net, () => revoke(asking, 'auditor', 'once more'), false)
+  await expect(revoke(asking, 'bank', 'stolen')).resolves.toMatchObject({ number: 2 })
+})

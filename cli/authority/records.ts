@@ -35,15 +35,26 @@ function content({ signed, certificate }: KeptRecord): string {
 function readKept(home: AuthorityHome, file: string): KeptRecord {
   const fields = new FieldReader(readJson(file, 'bad_input'), file, 'bad_input')
   const text = fields.text('bytes')
+  const foreign = (cause?: unknown): MupibError =>
+    new MupibError('bad_input', `${file} holds no record of this authority`, {
+      hint: 'it was damaged, or comes from another network',
+      cause,
+    })
+  const decoded = <T>(decode: () => T): T => {
+    try {
+      return decode()
+    } catch (cause) {
+      throw foreign(cause)
+    }
+  }
   if (!/^([0-9a-f]{2})*$/.test(text) || text.length > 2 * limits.recordBytes) fields.fail('bytes', 'a record in hex')
-  const signed = decodeRecord(bytesOfHex(text))
+  const signed = decoded(() => decodeRecord(bytesOfHex(text)))
   const { record } = signed
   const isOurs = record.network === home.network && verifyRecord(signed, home.key.publicKey)
-  if (!isOurs || (record.kind !== 'membership' && record.kind !== 'revocation'))
-    throw new MupibError('bad_input', `${file} holds no record of this authority`, {
-      hint: 'it was damaged, or comes from another network',
-    })
-  const certificate = fields.has('certificate') ? parseCertificate(fields.text('certificate')) : undefined
+  if (!isOurs || (record.kind !== 'membership' && record.kind !== 'revocation')) throw foreign()
+  const certificate = fields.has('certificate')
+    ? decoded(() => parseCertificate(fields.text('certificate')))
+    : undefined
   return { signed: { ...signed, record }, certificate }
 }
 
