@@ -5,8 +5,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readIdentity } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from './config.ts'
+import { durationMs, ratePerSecond } from './durations.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
-import { readJson, writeAtomic, writeKeyFile } from './files.ts'
+import { parsePublicKey, readBytes, readJson, writeAtomic, writeKeyFile } from './files.ts'
 import { table, toJson } from './output.ts'
 import { outputFile, outputFolder } from './output-paths.ts'
 import { parseSerial } from './serial.ts'
@@ -61,6 +62,7 @@ describe('files', () => {
     expect(() => readJson(path.join(dir, 'none'), 'bad_config')).toThrow(withCode('bad_config'))
     fs.writeFileSync(path.join(dir, 'x'), '{')
     expect(() => readJson(path.join(dir, 'x'), 'bad_genesis')).toThrow(withCode('bad_genesis'))
+    expect(() => readBytes(path.join(dir, 'x'), 'bad_input', 0)).toThrow('has 1 bytes where at most 0')
     // a member's file or a return comes from somebody else
     writeAtomic(path.join(dir, 'x'), '{"name":{"toString":1}}')
     expect(() => readJson(path.join(dir, 'x'), 'bad_input')).toThrow(withCode('bad_input'))
@@ -71,7 +73,8 @@ describe('fields', () => {
   const read = (value: unknown) => new FieldReader(value, 'file', 'bad_config')
 
   it('are refused by name, unknown ones too', () => {
-    expect(() => read([])).toThrow(withCode('bad_config'))
+    for (const value of [[], null]) expect(() => read(value)).toThrow(withCode('bad_config'))
+    for (const a of [[], ['x', 1]]) expect(() => read({ a }).texts('a', 9)).toThrow('a list of texts')
     expect(() => read({ a: 1.5 }).integer('a', 0, 9)).toThrow(expect.objectContaining({ fields: { field: 'a' } }))
     expect(() => read({ a: '07' }).amount('a', 100n)).toThrow(MupibError)
     expect(() => read({ a: 'AB' }).hex('a', 1)).toThrow(MupibError)
@@ -79,6 +82,19 @@ describe('fields', () => {
     const fields = read({ a: '7', b: 2 })
     expect(fields.amount('a', 100n)).toBe(7n)
     expect(() => fields.end()).toThrow(expect.objectContaining({ fields: { field: 'b' } }))
+  })
+})
+
+describe('arguments', () => {
+  it('give times and rates with their units', () => {
+    expect(['500ms', '1.5s', '5m', '2h', '1d'].map(durationMs)).toEqual([500, 1_500, 300_000, 7_200_000, 86_400_000])
+    for (const bad of ['5', '0s', '-1s', `${2 ** 53}ms`]) expect(() => durationMs(bad), bad).toThrow('A time with')
+    expect(['100/s', '30/m', '900/h'].map(ratePerSecond)).toEqual([100, 0.5, 0.25])
+    for (const bad of ['5', '0/s', `${'9'.repeat(400)}/s`]) expect(() => ratePerSecond(bad), bad).toThrow('A rate')
+  })
+
+  it('give public keys in hex', () => {
+    for (const bad of ['ab', 'x'.repeat(64)]) expect(() => parsePublicKey(bad, 'key')).toThrow('must be a public key')
   })
 })
 

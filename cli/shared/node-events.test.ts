@@ -49,3 +49,13 @@ it.each([
   expect(await listen().catch(error => error.code)).toBe(code)
   await new Promise(resolve => server.close(resolve))
 })
+
+it.each([
+  [404, '', 'unreachable'],
+  [200, 'x'.repeat(1024 * 1024 + 1), 'too_large'],
+])('a listener refuses what is no stream of events (%i)', async (status, body, code) => {
+  const server = createServer((_request, response) => response.writeHead(status).end(body))
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  const events = nodeEvents(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, new AbortController().signal)
+  await expect(events.next().finally(() => server.close())).rejects.toMatchObject({ code })
+})

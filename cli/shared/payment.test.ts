@@ -1,8 +1,15 @@
 import { expect, it } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
-import { payWith, userKey } from '../testing/homes.ts'
+import { payWith, returnWith, userKey } from '../testing/homes.ts'
 import { toJson } from './output.ts'
-import { claimedTokens, presentedFromJson, presentedToJson } from './payment.ts'
+import {
+  claimedTokens,
+  presentedFromJson,
+  presentedToJson,
+  returnFromJson,
+  returnToJson,
+  userPaymentFromJson,
+} from './payment.ts'
 
 const holder = userKey('alice')
 const shared = { bank: 'ab'.repeat(32), publication: 1, value: 1n, issuedAt: 1, payBy: 2, expiry: 3 }
@@ -11,6 +18,17 @@ const token: LooseToken = { group: { ...shared, holder: holder.publicKey }, inde
 it('no payment is read whose auditor has a name that no store could hold', () => {
   const json = presentedToJson(payWith('cd'.repeat(32), holder, [token], { auditor: 'x'.repeat(33) }))
   expect(() => presentedFromJson(JSON.parse(toJson(json)), 'cd'.repeat(32))).toThrow(/name of an auditor/)
+})
+
+it('no payment is read without tokens or a certificate, and none is made with an overlong item', () => {
+  const network = 'cd'.repeat(32)
+  const sent = (json: object): unknown => JSON.parse(toJson(json))
+  const payment = payWith(network, holder, [token])
+  expect(() => presentedFromJson(sent(presentedToJson({ ...payment, tokens: [] })), network)).toThrow('without tokens')
+  const back = { ...returnWith(network, holder, [token]), tokens: [] }
+  expect(() => returnFromJson(sent(returnToJson(back)), 'file')).toThrow('without tokens')
+  expect(() => userPaymentFromJson(sent(presentedToJson(payment)), network)).toThrow('certificate must be')
+  expect(() => payWith(network, holder, [token], { item: 'é'.repeat(65) })).toThrow('more than 128 bytes')
 })
 
 it('a payment costs its caller as many checks as it holds tokens', () => {

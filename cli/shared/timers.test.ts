@@ -27,3 +27,9 @@ test('an alarm rings once at its time, although an earlier look that found nothi
   await vi.advanceTimersByTimeAsync(60_000)
   expect(rung).toEqual([5_000])
 })
+
+test('an alarm reports what fails when it rings', async () => {
+  const failed = withResolvers<unknown>()
+  await new Alarm({ next: async () => 0, ring: () => Promise.reject('no disk'), onFailure: failed.resolve }).set()
+  expect(await failed.promise).toBe('no disk')
+})

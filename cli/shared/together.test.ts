@@ -25,6 +25,12 @@ it('what comes while others are under way is sent together once they are answere
   expect(await Promise.all(answers)).toEqual(['a!', 'b!', 'c!'])
 })
 
+it('no more is sent together than a service takes', () => {
+  const { sent, together } = collecting()
+  for (let item = 0; item < 1 + 16; item++) void together.add('item')
+  expect(sent.map(({ items }) => items.length)).toEqual([1, 16])
+})
+
 it('nothing waits long for a reply to others', async () => {
   const { sent, together } = collecting()
   void together.add('silent')
@@ -47,6 +53,7 @@ it('each payment has its own answer or error, and all fail if the request does',
   expect(await answerEach('alone', answer)).toEqual({ of: 'alone' })
   await expect(answerEach({ payments: Array(17).fill('good') }, answer)).rejects.toMatchObject({ code: 'too_many' })
   expect(() => answersIn({ answers: [] }, 1)).toThrow(/no answers/)
+  expect(() => answersIn(null, 1)).toThrow(/no answers/)
   const failing = new Together<string, string>(() => Promise.reject(new MupibError('unreachable', 'nobody')))
   const all = await Promise.allSettled([failing.add('a'), failing.add('b')])
   expect(all.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
