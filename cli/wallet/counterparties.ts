@@ -19,7 +19,7 @@ export interface KnownVendor extends PaidVendor {
   readonly bank: string
   readonly auditors: readonly string[]
   /** The vendor's prices, as decimal strings. */
-  readonly prices: Readonly<Record<string, string>>
+  readonly prices: ReadonlyMap<string, string>
   /** The vendor's conditions for channels; undefined if it accepts none. */
   readonly channels: OfferedChannels | undefined
 }
@@ -163,7 +163,7 @@ export class Counterparties {
     if (bytesEqual(facts.publicKey, this.#home.key.publicKey))
       throw new MupibError('bad_certificate', `${name} has the key of this wallet`)
     const auditors = Array.isArray(offer.auditors) ? offer.auditors.map(String) : []
-    const prices = Object.fromEntries(Object.entries(offer.prices ?? {}).map(([item, price]) => [item, String(price)]))
+    const prices = new Map(Object.entries(offer.prices ?? {}).map(([item, price]) => [item, String(price)]))
     const channels = readOfferedChannels(offer.channels)
     const vendor = { name, url, publicKey: facts.publicKey, bank: String(offer.bank), auditors, prices, channels }
     const heard = { vendor, certificate: certificate.der, heardAt }

@@ -90,7 +90,7 @@ export class Payments {
     const { auditor } = this.#home.own
     const { paymentMs } = this.#home.genesis.timing
     const { item, deadlineMs = Math.min(defaultDeadlineMs, paymentMs) } = purchase
-    const listed = vendor.prices[item]
+    const listed = vendor.prices.get(item)
     const price = purchase.price ?? (listed === undefined ? undefined : parseAmount(listed))
     if (price === undefined)
       throw new MupibError('usage', `${vendor.name} lists no price of "${item}"`, { hint: 'say it with --price' })

@@ -390,12 +390,13 @@ describe('paying', () => {
         newspaper('kiosk', 0n),
         newspaper('kiosk', 4n),
         { vendor: 'kiosk', item: 'newspaper' },
+        { vendor: 'kiosk', item: 'constructor' },
         { vendor: 'kiosk', item: 'coffee', price: 2n },
         { ...newspaper(), deadlineMs: 700_000 },
         newspaper('nobody'),
       ].map(purchase => wallet.pay(purchase).catch((error: { code: string }) => error.code)),
     )
-    expect(codes).toEqual(['bad_input', 'insufficient_tokens', 'usage', 'refused', 'usage', 'unreachable'])
+    expect(codes).toEqual(['bad_input', 'insufficient_tokens', 'usage', 'usage', 'refused', 'usage', 'unreachable'])
     expect([counts(wallet), (await wallet.history()).length]).toEqual([[3, 0, 0], 1])
   })
 
