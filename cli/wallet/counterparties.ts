@@ -68,8 +68,8 @@ interface HeardOffer {
 
 /** Returns which vendor claims to be at an address. Throws `unreachable`, `malformed`. */
 async function nameAt(url: string): Promise<string> {
-  const name = String((await call<{ name?: unknown } | null>(url, 'GET', '/offer'))?.name)
-  if (isName(name)) return name
+  const name = (await call<{ name?: unknown } | null>(url, 'GET', '/offer'))?.name
+  if (typeof name === 'string' && isName(name)) return name
   throw new MupibError('malformed', `${url} names no vendor`)
 }
 
@@ -132,10 +132,12 @@ export class Counterparties {
 
   /**
    * Returns a vendor's offer, by its name in services.json, its address, or `name@address`, asking at most every few seconds. Throws
-   * `unreachable`, `bad_certificate`, `wrong_role`, `bad_signature`.
+   * `usage`, `unreachable`, `malformed`, `bad_certificate`, `wrong_role`, `bad_signature`.
    */
   async offer(vendor: string): Promise<KnownVendor> {
     const [, named, address] = /^(?:([^@/]+)@)?(https?:\/\/.*)$/.exec(vendor) ?? [vendor, vendor]
+    if (address !== undefined && !URL.canParse(address))
+      throw new MupibError('usage', `${address} is no address`, { hint: 'such as http://127.0.0.1:4300' })
     const url = address ?? serviceNamed(this.#home.servicesFile, vendor, 'vendor').base
     let heard = this.#offers.get(url)
     if (!heard || performance.now() - heard.heardAt > offerMs) heard = await this.#askOffer(url, named)

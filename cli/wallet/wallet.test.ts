@@ -470,6 +470,32 @@ describe('a payment that nobody answers', () => {
     expect(counts(wallet)).toEqual([2, 0, 0])
   })
 
+  it('is not made on an offer that names no vendor, another one, the own key, or not the own auditor', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 2)
+    await wallet.withdraw(2)
+    const baker = await identify(world.net, 'vendor', 'baker')
+    const shown = async (name: string, key = userKey(name)) =>
+      certificateToText((await identify(world.net, 'vendor', name, key)).certificate)
+    const good = { name: 'baker', certificate: await shown('baker'), bank: 'bank', auditors: ['auditor'] }
+    let offer: unknown
+    const server = createServer({ identity: baker, checks: new CertificateChecks(baker.roots) })
+    server.get('/offer', { config: { access: 'anyone' } }, async () => offer)
+    const url = await world.serve('baker', server)
+    for (const [vendor, offered, error] of [
+      ['http://', good, /is no address/],
+      [url, {}, /names no vendor/],
+      ['baker', { ...good, certificate: await shown('butcher') }, /shows the certificate of butcher/],
+      ['baker', { ...good, certificate: await shown('baker', userKey('alice')) }, /has the key of this wallet/],
+      [url, { ...good, auditors: ['other'] }, /does not accept the auditor/],
+      [`butcher@${url}`, good, /baker, not (by )?butcher/],
+    ] as const) {
+      offer = offered
+      await expect(wallet.pay(newspaper(vendor))).rejects.toThrow(error)
+    }
+    expect(counts(wallet)).toEqual([2, 0, 0])
+  })
+
   it('is made only to the vendor that is named with an address', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)
