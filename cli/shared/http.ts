@@ -88,6 +88,7 @@ function readReply<T>({ status, body }: HttpReply, url: URL, { replyBytesMax = r
   } catch (error) {
     if (error instanceof MupibError) throw error
   }
+  // callers read fields of the reply, and `null` would pass for a bug of theirs
   if (status < 200 || status > 299 || parsed === undefined || parsed === null)
     throw errorIn(parsed) ?? new MupibError('unreachable', `${url} answers ${status} and is none of our services`)
   return parsed as T

@@ -68,7 +68,7 @@ interface HeardOffer {
 
 /** Returns which vendor claims to be at an address. Throws `unreachable`, `malformed`. */
 async function nameAt(url: string): Promise<string> {
-  const name = (await call<{ name?: unknown } | null>(url, 'GET', '/offer'))?.name
+  const { name } = await call<{ name?: unknown }>(url, 'GET', '/offer')
   if (typeof name === 'string' && isName(name)) return name
   throw new MupibError('malformed', `${url} names no vendor`)
 }

@@ -485,6 +485,7 @@ describe('a payment that nobody answers', () => {
     for (const [vendor, offered, error] of [
       ['http://', good, /is no address/],
       [url, {}, /names no vendor/],
+      ['baker', null, /is none of our services/],
       ['baker', { ...good, certificate: await shown('butcher') }, /shows the certificate of butcher/],
       ['baker', { ...good, certificate: await shown('baker', userKey('alice')) }, /has the key of this wallet/],
       [url, { ...good, auditors: ['other'] }, /does not accept the auditor/],
