@@ -7,6 +7,8 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { certificateToPem, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
+import { createProof, proofToJson } from '../../proto/proof.ts'
+import { decodeRecord, signRecord } from '../../proto/records.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
@@ -17,7 +19,7 @@ import { paymentDigest, returnTo } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { endMember, identify, openAccount } from '../testing/bank.ts'
-import { keepCopy, restoreCopy, userKey } from '../testing/homes.ts'
+import { keepCopy, restoreCopy, returnWith, userKey } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld, type ScriptedAuditor } from '../testing/party-world.ts'
 import { openWalletHome, renewHome } from './home.ts'
 import { backUp, restoreWallet } from './operations.ts'
@@ -213,20 +215,36 @@ describe('withdrawing', () => {
     expect(checkWithdrawn(reply, home, 2).tokens).toHaveLength(2)
     const changed = (change: object): object => ({ ...reply, tokens: tokens.map(token => ({ ...token, ...change })) })
     const group = (change: object): object => changed({ group: { ...tokens[0]!.group, ...change } })
-    const lies: object[] = [
-      { ...reply, tokens: tokens.slice(1) },
-      { ...reply, tokens: [tokens[0], tokens[0]] },
-      { ...reply, tokens: other.tokens },
-      { ...reply, proof: other.proof },
-      { ...reply, proof: { ...(reply.proof as object), stateRoot: 'ab'.repeat(32) } },
-      { ...reply, publication: 2 },
-      changed({ signature: '00'.repeat(64) }),
-      group({ value: '2' }),
-      group({ holder: 'ab'.repeat(32) }),
-      group({ payBy: '2040-01-01T00:00:00.000Z' }),
+    const { ledger } = world.net
+    const proofOf = (record: string): unknown =>
+      JSON.parse(proofToJson(createProof(ledger.answers.get(record)!, ledger.network)))
+    const { record: published } = decodeRecord(ledger.records.get((await world.bank.publications())[0]!.digest)!)
+    const refused = ledger.take(signRecord({ ...published, previous: 'ab'.repeat(32) }, keyOf('bank')).bytes)
+    const returned = await world.bank.takeBack(
+      returnWith(home.network, home.key, checkWithdrawn(other, home, 2).tokens),
+    )
+    const later = { ...tokens[1], group: { ...tokens[1]!.group, payBy: '2040-01-01T00:00:00.000Z' } }
+    const lies: [object, RegExp | string][] = [
+      [{ ...reply, tokens: tokens.slice(1) }, /not 2 of them/],
+      [{ ...reply, tokens: [tokens[0], tokens[0]] }, /comes twice/],
+      [{ ...reply, tokens: [tokens[0], later] }, /do not share/],
+      [{ ...reply, tokens: other.tokens }, /of another publication/],
+      [{ ...reply, proof: other.proof }, /of another publication/],
+      [{ ...reply, proof: proofOf(refused) }, /not of a publication/],
+      [{ ...reply, proof: proofOf(returned.record) }, /not of a publication/],
+      [{ ...reply, proof: { ...(reply.proof as object), stateRoot: 'ab'.repeat(32) } }, 'bad_proof'],
+      [{ ...reply, proof: undefined }, 'bad_proof'],
+      [{ ...reply, publication: 2 }, /of another publication/],
+      [changed({ signature: '00'.repeat(64) }), /not signed by the bank/],
+      [group({ bank: 'ab'.repeat(32) }), /of another publication/],
+      [group({ value: '2' }), /each is worth 2/],
+      [group({ holder: 'ab'.repeat(32) }), /of another holder/],
+      [group({ payBy: '2040-01-01T00:00:00.000Z' }), /not signed by the bank/],
     ]
-    for (const lie of lies)
-      expect(() => checkWithdrawn(lie as Record<string, unknown>, home, 2), JSON.stringify(lie).slice(0, 90)).toThrow()
+    for (const [lie, error] of lies)
+      expect(() => checkWithdrawn(lie as Record<string, unknown>, home, 2)).toThrow(
+        typeof error === 'string' ? expect.objectContaining({ code: error }) : error,
+      )
   })
 })
 

@@ -62,7 +62,7 @@ export function checkWithdrawn(
 
 /** Returns the time of its block. */
 function checkPublication(group: TokenGroup, publication: unknown, proof: unknown, { genesis }: WalletHome): number {
-  const { record, time } = verifyProof(parseProof(JSON.stringify(proof)), genesis)
+  const { record, time } = verifyProof(parseProof(JSON.stringify(proof ?? null)), genesis)
   if (record.kind !== 'publication' || record.refusal !== undefined) fail('the proof is not of a publication')
   if (record.signer !== group.bank || record.number !== group.publication || publication !== group.publication)
     fail('the proof is of another publication')
