@@ -4,10 +4,11 @@
 
 import { createCipheriv, createDecipheriv, randomBytes, scryptSync } from 'node:crypto'
 import type { WriteOp } from '../../node/storage/database.ts'
-import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import { FieldReader } from '../shared/config.ts'
@@ -156,6 +157,10 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
   }
   settings.end()
   fields.end()
+  // or the restore would succeed, and leave a wallet that never opens or counts wrongly
+  if (!bytesEqual(signingKeyFromSeed(backup.seed).publicKey, backup.certificate.facts.publicKey))
+    fields.fail('seed', 'the key of its certificate')
+  if (new Set(tokens.map(tokenName)).size < tokens.length) fields.fail('publications', 'a list with each token once')
   return backup
 }
 

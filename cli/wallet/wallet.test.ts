@@ -679,6 +679,31 @@ describe('renewal', () => {
 })
 
 describe('a restored wallet', () => {
+  it('is not made of a damaged or foreign backup, nor in the folder of a network', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 1)
+    await wallet.withdraw(1)
+    const { dir } = world.net
+    const [file, folder, secret] = [path.join(dir, 'backup.json'), path.join(dir, 'restored'), path.join(dir, 'secret')]
+    fs.writeFileSync(secret, '\n')
+    await expect(backUp(wallet, file, secret)).rejects.toThrow(/is empty/)
+    fs.writeFileSync(secret, 'correct horse')
+    await backUp(wallet, file, undefined)
+    await expect(restoreWallet(file, dir, dir, undefined)).rejects.toThrow(/holds a network/)
+    const good = JSON.parse(fs.readFileSync(file, 'utf8'))
+    for (const [change, error] of [
+      [{ format: 'mupib-wallet/2' }, /format must be/],
+      [{ encrypted: { N: 2 } }, /N must be/],
+      [{ network: 'ab'.repeat(32) }, /of another network/],
+      [{ seed: 'ab'.repeat(32) }, /the key of its certificate/],
+      [{ publications: [...good.publications, ...good.publications] }, /each token once/],
+    ] as const) {
+      fs.writeFileSync(file, JSON.stringify({ ...good, ...change }))
+      await expect(restoreWallet(file, folder, dir, secret)).rejects.toThrow(error)
+    }
+    expect(fs.existsSync(folder)).toBe(false)
+  })
+
   it('pays with nothing before auditor and bank know of no use of it, and never with what was spent since', async () => {
     const { world, auditor } = await setUp({ paymentMs: 3_000 })
     await world.till('kiosk')
