@@ -9,7 +9,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { sha256Hex } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
-import { decodeRecord } from '../../proto/records.ts'
+import { decodeRecord, signRecord } from '../../proto/records.ts'
 import { signStatement, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decodeRecordAnswer, encodeRecordAnswer } from '../../proto/wire/codec.ts'
@@ -34,7 +34,7 @@ async function openBank(options: Partial<BankOptions> = {}): Promise<Bank> {
 }
 
 beforeAll(async () => {
-  net = await createTestNetwork()
+  net = await createTestNetwork(4, ['auditor-2'])
   folder = writeHome(net, 'bank')
   bank = await openBank()
   await openAccount(bank, net, 'auditor', 'auditor', 0, auditorKey)
@@ -247,6 +247,30 @@ describe('money', () => {
 })
 
 describe('redemption', () => {
+  it('is for the decided blocks of one auditor that has an account', async () => {
+    const { key, tokens } = await user(2, 2)
+    const { ledger, genesis } = net
+    const { fingerprint } = genesis.members.find(({ name }) => name === 'auditor-2')!.certificate
+    const first = decideBlock(ledger, key, [pay(key, tokens[0]!)])
+    const second = decideBlock(
+      ledger,
+      key,
+      [payWith(ledger.network, key, [tokens[1]!], { auditor: 'auditor-2' })],
+      false,
+      fingerprint,
+    )
+    await expect(redeem(second)).rejects.toMatchObject({ code: 'no_account', fields: { account: 'auditor-2' } })
+    await openAccount(bank, net, 'auditor', 'auditor-2', 0, keyOf('auditor-2'))
+    await expect(redeem(first, second)).rejects.toThrow('blocks of two auditors')
+    await expect(redeem()).rejects.toThrow('no answers')
+    const { record } = decodeRecord(ledger.records.get((await redeem(first)).results[0]!.record)!)
+    const refused = ledger.take(signRecord({ ...record, previous: 'ab'.repeat(32) }, auditorKey).bytes)
+    await expect(redeem(encodeRecordAnswer(ledger.answers.get(refused)!))).rejects.toThrow(
+      /no token block that the ledger decided/,
+    )
+    expect(await redeem(second)).toMatchObject({ balance: 1n })
+  })
+
   it('pays for consumed tokens, each once', async () => {
     const { key, tokens } = await user(10, 8)
     const before = balanceOf(auditor)

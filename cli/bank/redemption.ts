@@ -109,12 +109,16 @@ export class Redemptions {
 
   /**
    * Returns the account to pay for a block, whichever of its auditor's certificates signed it; undefined if the
-   * caller is somebody else.
+   * caller is somebody else. Throws `no_account`.
    */
   #auditorOf(signer: Digest, by: Redeemer): AccountId | undefined {
     const { accounts, home } = this.#context
     const member = home.members.ofCertificate(signer)
-    if (by === 'operator') return member && accounts.accountNamed('auditor', member.name)
+    if (by === 'operator') {
+      const account = member && accounts.accountNamed('auditor', member.name)
+      if (member && account === undefined) throw noAccountError(member.name)
+      return account
+    }
     return signer === by.facts.fingerprint || member?.name === by.name ? accounts.accountOf(by) : undefined
   }
 
