@@ -7,11 +7,13 @@ import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { Bank } from '../bank/bank.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import type { Identity } from '../shared/identity.ts'
 import { presentedToJson } from '../shared/payment.ts'
+import { createServer } from '../shared/server.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { altered, keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
@@ -20,6 +22,7 @@ import { verifyFile } from '../verify/verify.ts'
 import { auditBooks } from './audit.ts'
 import type { Auditor } from './auditor.ts'
 import { BankExposure } from './exposure.ts'
+import { newestTransfers } from './paid-transfers.ts'
 import { booksJson, riskJson, trustFileJson, trustHistoryJson, trustJson, userRiskJson } from './reports.ts'
 
 let world: AuditorWorld
@@ -401,6 +404,35 @@ describe('money', () => {
     })
     for (let attempt = 0; attempt < 3; attempt++) await auditor.outbox.settled()
     expect(counted.mock.calls.filter(([, amount]) => amount < 0n)).toEqual([['bank', -2n]])
+  })
+
+  it('stays due at a bank whose replies are malformed', async () => {
+    await started()
+    const auditor = await open()
+    const { home, checks } = auditor
+    const user = await world.user(5)
+    let reply: object = {}
+    const server = createServer({ identity: identityOf(world.bank.home), checks })
+    const route = { url: '/transfers', config: { access: ['auditor'] } } as const
+    server.route({
+      ...route,
+      method: ['GET', 'POST'],
+      handler: async () => ({ startedAt: world.bank.startedAt, ...reply }),
+    })
+    await world.serve('bank', server)
+    await world.buy(auditor, user, user.tokens)
+    for (reply of [{}, { results: [null] }]) {
+      await auditor.outbox.settled()
+      expect(auditor.outbox.status()).toMatchObject({ transfers: { open: 1, lastFailure: 'malformed' } })
+    }
+    const paid = () => newestTransfers({ identity: identityOf(home), checks }, home, 'bank', 1)
+    await expect(paid()).rejects.toMatchObject({ code: 'malformed' })
+    const { statement } = auditor.outbox.openTransfers()[0]!.transfer!
+    reply = { transfers: [statementToJson(signStatement({ ...statement, bank: 'gold' }, home.key))] }
+    await expect(paid()).rejects.toThrow('bank shows a transfer for gold')
+    // it would not know whom it has paid
+    await auditor.close()
+    await expect(world.auditorAt(home, undefined, true)).rejects.toThrow(/does not say whom it has paid/)
   })
 
   it('is redeemed in parts that a bank takes, however long the backlog is', async () => {

@@ -53,6 +53,13 @@ interface Redeemed {
 const timeIn = (reply: unknown, name: string): number =>
   new FieldReader(reply, "the bank's reply", 'malformed').integer(name, 0, Number.MAX_SAFE_INTEGER)
 
+/** Reads what a bank says about each order. Throws `malformed`. */
+function resultsIn<Result>(reply: unknown): readonly Result[] {
+  const fields = new FieldReader(reply, "the bank's reply", 'malformed')
+  const results = fields.array('results', Number.MAX_SAFE_INTEGER)
+  return results.includes(null) ? fields.fail('results', 'a list of objects') : (results as readonly Result[])
+}
+
 export class Outbox implements Sender {
   readonly #context: Context
   readonly #caller: CallerIdentity
@@ -204,8 +211,8 @@ export class Outbox implements Sender {
 
   async #order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
     const expected = this.#context.money.bankStart(peer.name) ?? 0
-    const reply = await signedCall<Pick<Reply<Result>, 'results'>>(this.#caller, peer, 'POST', path, body)
-    return { startedAt: timeIn(reply, 'startedAt'), expected, results: reply.results }
+    const reply = await signedCall(this.#caller, peer, 'POST', path, body)
+    return { startedAt: timeIn(reply, 'startedAt'), expected, results: resultsIn<Result>(reply) }
   }
 
   /** Yields as many redemptions at a time as fit into a request. */

@@ -1,8 +1,10 @@
 // Transfers that a bank has carried out for an auditor, as the auditor signed them: the bank has them although the
 // auditor's store is lost.
+
 import { MupibError } from '../../proto/errors.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import { readAuditorStatement, statementFromJson } from '../shared/authorization.ts'
+import { FieldReader } from '../shared/config.ts'
 import { type CallerIdentity, replyBytes, signedCall } from '../shared/http.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { AuditorHome } from './context.ts'
@@ -11,7 +13,11 @@ type Paid = SignedStatement<Transfer>
 
 async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, query: string): Promise<Paid[]> {
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
-  const { transfers } = await signedCall<{ transfers: readonly unknown[] }>(caller, peer, 'GET', `/transfers${query}`)
+  const reply = await signedCall(caller, peer, 'GET', `/transfers${query}`)
+  const transfers = new FieldReader(reply, `the reply of ${bank}`, 'malformed').array(
+    'transfers',
+    Number.MAX_SAFE_INTEGER,
+  )
   return transfers.map(value => {
     const { payload, bank: payer } = statementFromJson('transfer', value).statement
     if (payer !== bank) throw new MupibError('malformed', `${bank} shows a transfer for ${payer}`)
