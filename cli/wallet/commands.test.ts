@@ -10,10 +10,9 @@ import { parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
 import { derToPem } from '../../proto/pem.ts'
-import { createProgram } from '../main.ts'
-import { errorText, exitCodeOf } from '../shared/errors.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { readRunFile } from '../shared/run-file.ts'
+import { run } from '../testing/in-process.ts'
 import { PartyWorld, writePartyHome } from '../testing/party-world.ts'
 import { mupib, type Result } from '../testing/programs.ts'
 
@@ -36,27 +35,6 @@ const json = <T = Json>({ output, errors, exitCode }: Result): T => {
 const failure = ({ exitCode, errors }: Result): unknown[] => {
   const last = errors.trimEnd().split('\n').at(-1)!
   return [exitCode, (JSON.parse(last) as { error: { code: string } }).error.code]
-}
-
-/** Runs a command in this process, because starting a process for each would take most of the test's time. */
-async function run(...args: string[]): Promise<Result> {
-  let output = ''
-  const written = vi.spyOn(process.stdout, 'write').mockImplementation(text => {
-    output += String(text)
-    return true
-  })
-  const before = process.exitCode
-  process.exitCode = 0
-  try {
-    const program = await createProgram(args[0]!)
-    await program.parseAsync(args, { from: 'user' })
-    return { exitCode: Number(process.exitCode), output, errors: '' }
-  } catch (error) {
-    return { exitCode: exitCodeOf(error), output, errors: errorText(error, true) }
-  } finally {
-    process.exitCode = before
-    written.mockRestore()
-  }
 }
 
 /** Starts `mupib vendor serve`; resolves with its process once it answers. */
