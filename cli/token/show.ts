@@ -61,7 +61,7 @@ export async function showToken(asked: Asked, serial: string): Promise<TokenHist
   if (!block || !payment || !decided)
     throw new MupibError('bad_proof', `the validator at ${http} names a block that did not consume ${serial}`)
   const { verdict, reason, use, charged } = decided
-  const redemption = asked.http === undefined ? await redemptionOf(asked.dir, record) : undefined
+  const redemption = asked.http === undefined ? await redemptionOf(asked.dir, token.bank, record) : undefined
   return {
     ...token,
     block: { height, digest: block.digest, time: block.time },
@@ -76,12 +76,15 @@ type Redemption = NonNullable<TokenHistory['redemption']>
  * Returns the bank's entry for the block that consumed a token, if the bank in the directory is running. Only its
  * operator sees its books.
  */
-async function redemptionOf(dir: string, record: string): Promise<Redemption | undefined> {
+async function redemptionOf(dir: string, issuer: string, record: string): Promise<Redemption | undefined> {
   if (statOf(join(dir, 'bank', 'config.json')) === undefined) return undefined
   const running = runningService(dir, 'bank')
   if (!running) return undefined
   const { openBankHome } = await import('../bank/home.ts')
-  const bank = ownService(identityOf(openBankHome(dir)), running.http)
+  const home = openBankHome(dir)
+  // a block may hold tokens of several banks, and each pays only for its own
+  if (home.name !== issuer) return undefined
+  const bank = ownService(identityOf(home), running.http)
   const { redemptions } = await bank<{ redemptions: Redemption[] }>('GET', '/books')
   const entry = redemptions.find(candidate => candidate.record === record)
   return entry && { time: entry.time, auditor: entry.auditor, record }

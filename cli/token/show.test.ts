@@ -1,0 +1,42 @@
+import * as path from 'node:path'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { keyOf } from '../../proto/testing/fixtures.ts'
+import * as status from '../node/status.ts'
+import { identityOf } from '../shared/actor-home.ts'
+import { CertificateChecks } from '../shared/identity.ts'
+import { writeRunFile } from '../shared/run-file.ts'
+import { createServer } from '../shared/server.ts'
+import { decideBlock, openAccount } from '../testing/bank.ts'
+import { payWith } from '../testing/homes.ts'
+import { run } from '../testing/in-process.ts'
+import { PartyWorld } from '../testing/party-world.ts'
+
+it('shows a token as redeemed only by its own bank, and believes no block that did not consume it', async () => {
+  const world = await PartyWorld.start()
+  onTestFinished(() => world.close())
+  const { bank, net } = world
+  await openAccount(bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))
+  const { key } = await openAccount(bank, net, 'user', 'alice', 1)
+  const { tokens } = await bank.issueFinal({ holder: key.publicKey, count: 1 })
+  const answer = decideBlock(net.ledger, key, [payWith(net.ledger.network, key, tokens)])
+  const { record } = (await bank.redeem([answer], 'operator')).results[0]!
+  const validator = createServer({ identity: identityOf(bank.home), checks: new CertificateChecks(bank.home.roots) })
+  const anyone = { config: { access: 'anyone' } } as const
+  const judged = { publication: 1, index: 0, verdict: '11', reason: 'valid', use: 'consumed' }
+  validator.get('/blocks', anyone, async () => [{ digest: 'its digest', time: 'then' }])
+  validator.get('/records/:digest', anyone, async () => ({ payments: [{ tokens: [judged] }] }))
+  const http = await world.serve('validator', validator)
+  const asked = vi.spyOn(status, 'askValidator')
+  onTestFinished(() => asked.mockRestore())
+  const show = (issuer: string, index = 0) => {
+    const consumed = { record, height: 2, transaction: 0 }
+    asked.mockResolvedValue({ answer: { bank: issuer, consumed }, http })
+    return run('token', 'show', `${issuer}-1-${index}`, '--dir', net.dir, '--no-json')
+  }
+  expect((await show('bank')).output).toMatch(/verdict +11 valid, consumed\n$/)
+  const running = { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http: world.urlOf('bank') }
+  writeRunFile(path.join(net.dir, 'bank', 'run.json'), running)
+  expect((await show('bank')).output).toMatch(/^redeemed .* by auditor [0-9a-f]{64}$/m)
+  expect((await show('bank-2')).output).toMatch(/verdict +11 valid, consumed\n$/)
+  expect((await show('bank', 1)).errors).toContain('did not consume bank-1-1')
+})
