@@ -1,5 +1,5 @@
 import * as path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
@@ -17,8 +17,12 @@ import { Members } from '../shared/members.ts'
 import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import { decideBlock, identify, openAccount } from '../testing/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
+import { AccountStore } from './account-store.ts'
+import type { Entry } from './accounts.ts'
 import { Bank, type BankOptions } from './bank.ts'
 import { openBankHome } from './home.ts'
+import { BankStore } from './store.ts'
+import { expireTokens } from './token-use.ts'
 
 let net: TestNetwork
 let folder: string
@@ -208,6 +212,42 @@ it('paying a vendor without a signed order is a fault of the books', async () =>
   const { faults } = (await bank.books()).check
   await database.write([{ type: 'put', key, value }], { sync: true })
   expect(faults).toEqual([expect.stringMatching(/^entry \d+ pays a vendor without an order$/)])
+})
+
+it('a journal, a balance or a count of tokens that was changed is a fault of the books', async () => {
+  const { account, tokens } = await user(10, 2)
+  const faultsWith = async (spy: MockInstance) => (await bank.books().finally(() => spy.mockRestore())).check.faults
+  const { journal, balanceOf: stored } = AccountStore.prototype
+  const last = (await bank.books()).entries
+  const changing = (change: (entry: Entry) => Entry) =>
+    vi.spyOn(AccountStore.prototype, 'journal').mockImplementation(async function* (this: AccountStore) {
+      for await (const entry of journal.call(this)) yield entry.number === last ? change(entry) : entry
+    })
+  expect(await faultsWith(changing(entry => ({ ...entry, number: last + 1 })))).toEqual([
+    `entry ${last + 1} where ${last} belongs`,
+  ])
+  const unpaid = changing(entry => ({
+    ...entry,
+    postings: entry.postings.with(0, { account, amount: -1n, balance: 8n }),
+  }))
+  const differs = `${account} holds what the journal does not give`
+  expect(await faultsWith(unpaid)).toEqual([
+    `entry ${last} leaves 8 on ${account}, not 9`,
+    `the postings of entry ${last} (issue) sum to 1`,
+    differs,
+  ])
+  const richer = vi.spyOn(AccountStore.prototype, 'balanceOf').mockImplementation(function (this: AccountStore, key) {
+    return key === account ? 11n : stored.call(this, key)
+  })
+  expect(await faultsWith(richer)).toEqual([differs, 'all balances sum to 3'])
+  const { tokenUse } = BankStore.prototype
+  const fewer = vi.spyOn(BankStore.prototype, 'tokenUse').mockImplementation(function (this: BankStore, number) {
+    const use = tokenUse.call(this, number)!
+    return number === tokens[0]!.group.publication ? expireTokens(use) : use
+  })
+  expect(await faultsWith(fewer)).toEqual([
+    expect.stringMatching(/^the books owe \d+ for tokens, and \d+ are outstanding$/),
+  ])
 })
 
 describe('money', () => {

@@ -1,5 +1,6 @@
 // Channels at the bank (BE1 to BE4): escrow, payout whoever submitted the records, crashes at every write,
 // reputation.
+
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
@@ -19,6 +20,7 @@ import { createTestChannel, settleClaim, type TestChannel } from '../../proto/te
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { ChannelBook } from '../channel/escrow/book.ts'
+import { ChannelStore } from '../channel/escrow/store.ts'
 import { admit, identify, openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
 import { Bank, type BankOptions } from './bank.ts'
@@ -169,6 +171,20 @@ describe('a channel', () => {
     const swapped = { client: party.vendor, vendor: party.client }
     await expect(bank.openChannel(await agree({}, swapped))).rejects.toMatchObject({ code: 'wrong_role' })
     expect(balances(party)).toEqual([100n, 0n])
+  })
+
+  it('is a fault of the books if its escrow is not what it is due', async () => {
+    const party = await agree()
+    await bank.openChannel(party)
+    const file = new ChannelStore(database).file(party.channel)!
+    const files = vi.spyOn(ChannelStore.prototype, 'files').mockImplementationOnce(async function* () {
+      yield { ...file, channel: 'ab'.repeat(32) }
+    })
+    expect((await bank.books().finally(() => files.mockRestore())).check.faults).toEqual([
+      `channel ${'ab'.repeat(32)} holds no escrow where 30 is due`,
+      `channel/${party.channel} holds 30 for no channel`,
+    ])
+    await bank.channels.close(party.channel, party.joint(0))
   })
 
   it('is opened under any valid certificate of the bank', async () => {

@@ -13,6 +13,7 @@ import { createProgram } from '../main.ts'
 import { groupFromJson } from '../shared/payment.ts'
 import { decideBlock, identify } from '../testing/bank.ts'
 import { payWith, userKey, writeHome } from '../testing/homes.ts'
+import { run as runHere } from '../testing/in-process.ts'
 import { mupib } from '../testing/programs.ts'
 import { certificateOf } from './arguments.ts'
 import * as lazy from './lazy.ts'
@@ -100,4 +101,15 @@ it('bank issue names each order itself, so that the service knows it when it is 
   const drawn = expect.stringMatching(/^[0-9a-f]{32}$/)
   expect(orders).toEqual([drawn, drawn, 'chosen'])
   expect(orders[0]).not.toBe(orders[1])
+})
+
+it('bank books names what does not hold, and exits with 1', async () => {
+  const check = { sum: '3', holds: false, faults: ['one fault', 'another'] }
+  const books = async () => ({ entries: 1, accounts: {}, own: {}, check, outstandingTokens: [] })
+  const bank = vi.spyOn(lazy, 'withBank').mockImplementation((_, work) => work({ books } as never))
+  onTestFinished(() => bank.mockRestore())
+  expect(await runHere('bank', 'books', '--no-json')).toMatchObject({
+    exitCode: 1,
+    output: expect.stringMatching(/^check +one fault; another$/m),
+  })
 })
