@@ -231,6 +231,13 @@ describe('returns', () => {
     // bob claims that alice's tokens are his
     const claimed = changed({ holder: bob.publicKey })
     await expect(bank.takeBack(back([claimed], bob))).rejects.toMatchObject({ code: 'not_found' })
+    await expect(bank.takeBack(back([second, claimed]))).rejects.toMatchObject({ code: 'holder_mismatch' })
+    await expect(bank.takeBack(back([changed({ bank: 'ab'.repeat(32) })]))).rejects.toThrow('a token of another bank')
+    await expect(bank.takeBack(back([]))).rejects.toThrow('a return without tokens')
+    const stranger = userKey('stranger')
+    await expect(bank.takeBack(back([changed({ holder: stranger.publicKey })], stranger))).rejects.toMatchObject({
+      code: 'no_account',
+    })
     expect(net.ledger.order).toHaveLength(records)
     expect(await bank.takeBack(back([second, third]))).toMatchObject({ number: 2, refunded: 2 })
   })

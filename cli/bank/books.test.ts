@@ -274,6 +274,53 @@ describe('money', () => {
     expect(balanceOf(rich.account)).toBe(0n)
   })
 
+  it('does not come back for a token that the bank has paid for while the ledger took it back', async () => {
+    const { key, account, tokens } = await user(1, 1)
+    // malicious validators sign a second history, in which it was spent
+    const lies = new TestLedger(net.genesis)
+    for (const bytes of net.ledger.records.values())
+      if (decodeRecord(bytes).record.kind === 'publication') lies.take(bytes)
+    net.ledger.isHolding = true
+    const submit = vi.spyOn(bank.client, 'submit')
+    const returning = bank.takeBack(giveBack(key, tokens))
+    await vi.waitUntil(() => submit.mock.calls.length > 0).finally(() => submit.mockRestore())
+    await redeem(decideBlock(lies, key, [pay(key, ...tokens)]))
+    net.ledger.release()
+    await returning
+    expect(balanceOf(account)).toBe(0n)
+    expect(logged).toContainEqual(expect.objectContaining({ what: 'returned and used before' }))
+  })
+
+  it('is not moved by a certificate that claims to replace the key of somebody else', async () => {
+    const { account } = await user(5, 0)
+    for (const [role, name] of [
+      ['user', 'heir'],
+      ['vendor', bank.account(account).name],
+    ] as const) {
+      const { certificate } = await identify(net, role, name, userKey(`heir as ${role}`), [account])
+      expect([(await bank.openAccount(certificate)).balance, balanceOf(account)]).toEqual([0n, 5n])
+    }
+  })
+
+  it('is not booked for what cannot be named, or for somebody without an account', async () => {
+    const { account, key } = await user(5, 0)
+    for (const reference of ['', 'x'.repeat(257), 'two\nlines'])
+      await expect(bank.deposit(account, createAmount(1n), reference)).rejects.toMatchObject({
+        fields: { field: 'reference' },
+      })
+    for (const [field, wrong] of [
+      ['order', 'AB'.repeat(16)],
+      ['count', 1.5],
+    ] as const)
+      await expect(bank.issue({ holder: key.publicKey, count: 1, [field]: wrong })).rejects.toMatchObject({
+        code: 'bad_input',
+        fields: { field },
+      })
+    await expect(bank.statement('ab'.repeat(32))).rejects.toMatchObject({ code: 'no_account' })
+    const { certificate } = await identify(net, 'bank', 'gold')
+    await expect(bank.openAccount(certificate)).rejects.toThrow('a bank has no account')
+  })
+
   it('comes back for unspent tokens only', async () => {
     const { key, account, tokens } = await user(10, 5)
     decideBlock(net.ledger, key, [pay(key, tokens[0]!)])

@@ -463,6 +463,14 @@ describe('reputation', () => {
     const evidence = shown(signed('a song'), signed('a film'))
     for (const nothing of [shown(signed('a song'), signed('a song')), { ...evidence, kind: 'bad_lock' } as const])
       await expect(bank.reportMisconduct(nothing, party.vendor.publicKey)).rejects.toMatchObject({ code: 'bad_proof' })
+    for (const [change, code] of [
+      [{ client: userKey('stranger').publicKey }, 'no_account'],
+      [{ client: party.vendor.publicKey }, 'wrong_role'],
+      [{ network: '00'.repeat(32) }, 'wrong_network'],
+    ] as const)
+      await expect(
+        bank.reportMisconduct({ ...evidence, terms: { ...party.terms, ...change } }, party.vendor.publicKey),
+      ).rejects.toMatchObject({ code })
     expect(await bank.reportMisconduct(evidence, party.vendor.publicKey)).toMatchObject({
       reputation: 50,
       findings: [{ kind: 'conflicting_payments' }],

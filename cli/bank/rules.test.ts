@@ -23,3 +23,8 @@ it('a publication has one order of each holder, so that the ledger tells them ap
   const { taken, rest } = nextPublication([order('alice', 1), order('alice', 2), order('bob', 3)])
   expect([names(taken), names(rest)]).toEqual([['alice 1', 'bob 3'], ['alice 2']])
 })
+
+it('a small order does not overtake one that has to wait for the next publication', () => {
+  const waiting = [order('alice', 1), order('bob', limits.publicationTokens), order('carol', 1)]
+  expect(names(nextPublication(waiting).taken)).toEqual(['alice 1'])
+})

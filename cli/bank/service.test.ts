@@ -74,6 +74,9 @@ describe('accounts', () => {
     await expect(served.open(await identify(served.net, 'user', 'squatter', coming.key))).rejects.toMatchObject(
       conflict,
     )
+    await expect(served.open(await identify(served.net, 'auditor', 'squatter', coming.key))).rejects.toMatchObject(
+      conflict,
+    )
   })
 
   it('take each deposit once, up to 2^63 - 1', async () => {
@@ -255,6 +258,14 @@ describe('redemption and transfers', () => {
     await expect(pay(transferTo(vendor, 1n, 'p4'), transferTo(vendor, 7n, 'p1'))).rejects.toMatchObject({
       code: 'conflict',
     })
+    // a vendor may bring another order for the same payment, or one of an auditor whose account is lost
+    const bring = (transfer: object) => served.ask(vendor, 'POST', '/transfers', { transfers: [transfer] })
+    const { fingerprint: signer } = served.net.genesis.members.find(({ role }) => role === 'auditor')!.certificate
+    expect(await bring(transferTo(vendor, 7n, 'p1', { signer }))).toMatchObject({ results: [{ state: 'repeated' }] })
+    const poor = await identify(served.net, 'auditor', 'poor')
+    admit(served.net, poor.certificate)
+    await vi.waitUntil(() => served.bank.home.members.find('auditor', 'poor'))
+    expect(await bring(transferTo(vendor, 1n, 'p6', {}, poor))).toMatchObject({ results: [{ state: 'no_account' }] })
     expect(await served.ask(served.auditor, 'GET', '/account')).toMatchObject({ balance: '2' })
     expect(await served.ask(vendor, 'GET', '/account')).toMatchObject({ balance: '8' })
     await expect(pay(transferTo(vendor, 1n, 'p5', {}, rival))).rejects.toMatchObject({ code: 'bad_signature' })
