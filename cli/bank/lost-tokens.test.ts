@@ -232,6 +232,34 @@ it('also for a channel, if both of its parties have other keys by then', async (
   expect([balance(client.key), balance(vendor.key), await faults()]).toEqual([24n, 6n, []])
 })
 
+it('also for a channel that is settled before its client has an account again', async () => {
+  await openAccount(bank, net, 'vendor', 'shop')
+  const copy = store.snapshot()
+  await open('alice', 30)
+  const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
+  const channel = createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms)
+  await bank.openChannel(channel)
+  await restart(copy)
+  await bank.channels.close(channel.channel, channel.byVendor(2))
+  expect(balance(shop)).toBe(0n)
+  await open('alice', 30)
+  expect([balance(alice), balance(shop), await faults()]).toEqual([24n, 6n, []])
+})
+
+it('and is refunded for a return, although the bank cannot find out who had bought the tokens', async () => {
+  await open('alice', 10)
+  await bank.takeBack(returnWith(net.ledger.network, alice, (await buy(alice, 10)).tokens.slice(0, 4)))
+  const seed = seedOfName('next key')
+  const { certificate } = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
+  admit(net, certificate, 1n)
+  writeKeyFile(path.join(folder, 'key.json'), seed)
+  fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
+  await restart(createMemoryDatabase())
+  expect(await faults()).toEqual([expect.stringContaining('is owed 4'), unpaid(1)])
+  await open('alice', 0)
+  expect([balance(alice), await faults()]).toEqual([4n, [unpaid(1)]])
+})
+
 it('also from escrow that comes back only after the recovery', async () => {
   await open('alice', 30)
   await openAccount(bank, net, 'vendor', 'shop')
