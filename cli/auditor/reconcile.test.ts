@@ -1,12 +1,14 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, type MockInstance, vi } from 'vitest'
+import { toHex } from '../../proto/bytes.ts'
 import type { Membership } from '../../proto/records.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { identify, openAccount } from '../testing/bank.ts'
 import { userKey } from '../testing/homes.ts'
+import { run as runHere } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { auditBooks } from './audit.ts'
 import { reconcile } from './reconcile.ts'
@@ -71,6 +73,54 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     'bank has paid vendors what was transferred',
     'kiosk has delivered what was settled',
   ])
+  const dearer = await reconcile(output, { ...audit, settlements: [{ ...first!, worth: '9' }, ...rest] })
+  expect(dearer.checks.flatMap(({ faults }) => faults)).toEqual([
+    `payment ${first!.payload}: 9 here, ${first!.worth} there`,
+  ])
   const open = await reconcile(output, { ...audit, settlements: [{ ...first!, state: 'open' }, ...rest] })
   expect(open).toMatchObject({ holds: true, inFlight: { transfers: { count: 1 } } })
+
+  // the auditor's own books are held to its verdicts and payments
+  const { store, money } = auditor.context
+  const faultsWith = async (spy: MockInstance): Promise<string[]> =>
+    (await auditBooks(auditor).finally(() => spy.mockRestore())).checks.flatMap(({ faults }) => faults)
+  const user = toHex(wallet.home.key.publicKey)
+  const [block, kept, label] = [store.block(user, 1)!, store.blockAnswer(user, 1)!, `block 1 of ${user}`]
+  const forged = { ...kept.answer, finality: kept.answer.finality.map(byte => byte ^ 1) }
+  for (const damage of [
+    () => vi.spyOn(store, 'block').mockReturnValue(undefined),
+    () => vi.spyOn(store, 'block').mockReturnValue({ ...block, record: { ...block.record, digest: 'another' } }),
+    () => vi.spyOn(store, 'blockAnswer').mockReturnValue({ ...kept, answer: forged }),
+  ])
+    expect(await faultsWith(damage())).toEqual([label])
+  const row = (await money.blockBooks().next()).value
+  const unbalanced = vi.spyOn(money, 'blockBooks').mockImplementation(async function* () {
+    yield { ...row, books: { ...row.books, margin: 9n } }
+  })
+  expect(await faultsWith(unbalanced)).toEqual([label])
+  for (const [lost, fault] of [
+    ['authorization', 'delivered'],
+    ['presented', 'kept'],
+  ] as const)
+    expect(await faultsWith(vi.spyOn(store.payments, lost).mockReturnValue(undefined))).toEqual(
+      audit.settlements.map(({ payload }) => `payment ${payload} is not ${fault}`),
+    )
+  const unpaid = vi.spyOn(money, 'settlements').mockImplementation(async function* () {
+    yield { ...money.settlement(first!.payload)!, due: 20_000n, transfer: undefined }
+  })
+  expect(await faultsWith(unpaid)).toEqual([`vendor ${first!.vendor} is paid 0, due is 2`])
+
+  // and the command tells a difference from what it could not check
+  run('auditor', world.urlOf('auditor'))
+  const command = () => runHere('auditor', 'books', '--reconcile', '--no-json', '--dir', dir)
+  fs.writeFileSync(path.join(dir, 'vendors', 'kiosk', 'config.json'), '{}')
+  expect(await command()).toMatchObject({
+    exitCode: 3,
+    output: expect.stringMatching(/^NOT CHECKED +what kiosk has delivered/m),
+  })
+  vi.spyOn(store, 'block').mockReturnValue(undefined)
+  expect(await command()).toMatchObject({
+    exitCode: 1,
+    output: expect.stringMatching(/^DOES NOT HOLD +every kept verdict/m),
+  })
 })
