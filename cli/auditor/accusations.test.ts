@@ -274,6 +274,14 @@ describe('an auditor', () => {
       return { ...kept, payment: forged(kept.payment, world.net.ledger.network) }
     })
     expect(await newlyFound(() => serve(auditor), second)).toEqual([])
+    // an auditor that lacks a payment is asked for the others, and for that one again next time
+    lying.mockClear().mockImplementation(() => {
+      throw new MupibError('not_found', 'not here')
+    })
+    for (const calls of [2, 4]) {
+      await findings(second)
+      expect(lying).toHaveBeenCalledTimes(calls)
+    }
     const found = await newlyFound(async () => lying.mockRestore(), second)
     expect(found).toEqual(['double_selling kiosk', `double_spending ${user.name} charged`])
   })

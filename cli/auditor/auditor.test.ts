@@ -140,7 +140,7 @@ describe('payments', () => {
   })
 
   it('have a proof for every verdict, checked with the genesis alone', async () => {
-    const auditor = await open()
+    const auditor = await open(undefined, { trust: { w0: 20 } })
     const user = await world.user(6)
     const { tokens } = user
     const forged = { ...tokens[2]!, group: { ...tokens[2]!.group, publication: 1_000_000 } }
@@ -155,6 +155,14 @@ describe('payments', () => {
     expect(await prove('bank-1000000-2')).toMatchObject({ verdict: '00', reason: 'unpublished' })
     expect(await prove(`bank-${publication}-0`, again.digest)).toMatchObject({ verdict: '10' })
     await expect(tokenProof(auditor, `bank-${publication}-5`, undefined)).rejects.toMatchObject({ code: 'not_found' })
+    // of several verdicts on a token, the one that consumed it: later in its block, or in a later block
+    await world.buy(auditor, user, [altered(tokens[4]!)])
+    await world.buy(auditor, user, [tokens[4]!])
+    await auditor.queues.flush()
+    await world.buy(auditor, user, [tokens[1]!])
+    await auditor.queues.flush()
+    for (const index of [0, 1, 4])
+      expect(await prove(`bank-${publication}-${index}`)).toMatchObject({ use: 'consumed' })
     await expect(tokenProof(auditor, 'nonsense', undefined)).rejects.toMatchObject({ code: 'usage' })
   })
 
@@ -258,6 +266,9 @@ describe('a payment is refused', () => {
     expect(await ask(early)).toBe('too_early')
     expect(await ask(late, await world.user(1))).toBe('holder_mismatch')
     expect(await ask({ ...late, signature: new Uint8Array(64) })).toBe('bad_signature')
+    expect(await ask(world.pay(user, user.tokens, { details: { deadline: time - 1, auditor: 'auditor-2' } }))).toBe(
+      'bad_input',
+    )
     expect(await ask(late)).toBe('not_queued')
     const present = () => auditor.intake.present(world.presented(user, late), world.vendor.certificate)
     expect(said(await present())).toBe('not_queued')

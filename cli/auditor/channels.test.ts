@@ -139,6 +139,14 @@ it('keeps nothing of openings and claims that somebody made up, and submits none
   expect(world.net.ledger.answers.size).toBe(size)
 })
 
+it("tells the ledger's refusal of an opening", async () => {
+  const open = vi.spyOn(auditor.channels.book, 'open').mockResolvedValueOnce({ refusal: 'too_late', time: 0 })
+  await expect(at('auditor', client)('POST', '/channels', openingOf(agree()))).rejects.toMatchObject({
+    code: 'too_late',
+  })
+  open.mockRestore()
+})
+
 it('follows what it missed while it was stopped, and takes claims on channels that others opened', async () => {
   const [first, second] = [agree(), agree()]
   await world.bank.openChannel(first)

@@ -1,10 +1,11 @@
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { writeRunFile } from '../shared/run-file.ts'
+import { run } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { mupib } from '../testing/programs.ts'
 
-it('flush and status say what the bank has not paid, and why', async () => {
+it('flush and status say what the bank has not paid, and why; the lists show the payment', async () => {
   const world = await PartyWorld.start()
   onTestFinished(() => world.close())
   const { dir } = (await world.auditor(10)).home
@@ -18,5 +19,18 @@ it('flush and status say what the bank has not paid, and why', async () => {
     const { output } = await mupib('auditor', command, '--no-json', '--dir', dir)
     expect(output).toMatch(/^open transfers +1 \(no_account\)\nopen redemptions +0$/m)
     expect(output).not.toContain('nothing is open')
+  }
+  for (const [command, line] of [
+    ['queue', /^alice .* 10 +0 +0 +0 +- +1$/m],
+    ['blocks', / 1 +decided +1 +5 +11:5 01:0 10:0 00:0 /],
+    ['books', /^kiosk +1 +5 +4 +4 +4$/m],
+    ['trust', /^alice .* 10 +neutral +1$/m],
+    ['trust alice --explain', /^ +1 +auditor +\d+ +0 +0 /m],
+    ['risk', /^bank +0 +none$/m],
+    ['risk alice', /^ +1 +1 of 1 +5 +0 +4 +1 +5 +0 +-1 +0 +-1$/m],
+  ] as const) {
+    const { output } = await run('auditor', ...command.split(' '), '--no-json', '--dir', dir)
+    expect(output).toMatch(line)
+    expect(output).not.toMatch(/undefined|NaN|object/)
   }
 })

@@ -119,6 +119,18 @@ it('operators name users as their certificates do', async () => {
   const second = await withNewKey(name, [user])
   await world.buy(auditor, second, second.tokens)
   expect(await operations.riskOf(name)).toMatchObject({ user: second.key })
+  const namesake = await identify(world.net, 'user', name, userKey('a namesake'))
+  auditor.queues.introduce(namesake.certificate)
+  await expect(operations.riskOf(name)).rejects.toThrow(`2 users are called ${name}`)
+  const stranger = 'ab'.repeat(32)
+  for (const ask of [
+    operations.riskOf,
+    operations.trustFile,
+    operations.purchase,
+    operations.settled,
+    operations.payload,
+  ])
+    await expect(ask(stranger)).rejects.toMatchObject({ code: 'not_found' })
 })
 
 it('an auditor may require an account, which a signed token proves', async () => {

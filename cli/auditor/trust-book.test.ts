@@ -30,4 +30,9 @@ it('keeps only so many users in memory, however many keys another auditor invent
   const read = vi.spyOn(trust, 'trustState')
   expect(book.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 1, gamma: 1 })
   expect(read).toHaveBeenCalledOnce()
+  const next = (gammaBefore: number, refusal?: string) =>
+    ({ verdict: { refusal, user: { key: keyOf(7), sequence: 2, gammaBefore, gammaAfter: 2 } } }) as VerifiedAnswer
+  // neither a refused block counts, nor one that does not follow from the last
+  expect(book.take(next(1, 'gap')).operations).toEqual([])
+  expect(() => book.take(next(0))).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
 })
