@@ -12,6 +12,8 @@ import { createAmount } from '../../proto/money.ts'
 import { derToPem } from '../../proto/pem.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { readRunFile } from '../shared/run-file.ts'
+import { decideBlock } from '../testing/bank.ts'
+import { payWith } from '../testing/homes.ts'
 import { run } from '../testing/in-process.ts'
 import { PartyWorld, writePartyHome } from '../testing/party-world.ts'
 import { mupib, type Result } from '../testing/programs.ts'
@@ -152,4 +154,30 @@ it('recover does not call an order open that the bank has refused', async () => 
     entries: [{ state: 'refused', problem: { code: 'insufficient_funds' } }],
     balance: { open: 0 },
   })
+})
+
+it('pay and return say how it went, also by their exit codes', async () => {
+  world = await PartyWorld.start()
+  const auditor = await world.scriptedAuditor()
+  const { till } = await world.till('kiosk', { prices: { tea: '1' } })
+  const wallet = await world.wallet('alice', 5)
+  await wallet.withdraw(5)
+  const spent = wallet.book.tokensIn('free').slice(2, 3)
+  await wallet.close()
+  const user = async (...args: string[]) => {
+    const { exitCode, output, errors } = await run('user', ...args, '--no-json', '--dir', wallet.home.dir)
+    return `${exitCode} ${output}${errors}`
+  }
+  const pay = () => user('pay', '--vendor', 'kiosk', '--item', 'tea')
+  expect(await pay()).toBe('0 delivered: tea for 1 from kiosk\n')
+  auditor.script = () => 'declined'
+  expect(await pay()).toMatch(/^1 rejected: tea .* \(invalid_tokens\); the tokens are free again/)
+  till.take = () => Promise.reject(new MupibError('timeout', 'too slow'))
+  expect(await pay()).toMatch(/^3 not known yet: tea .* \(too slow\)/)
+  expect(await user('return', '--all', '--count', '1')).toMatch(/^2 .*how many\?/)
+  decideBlock(world.net.ledger, wallet.home.key, [payWith(wallet.home.network, wallet.home.key, spent)])
+  expect(await user('return', '--count', '1')).toMatch(/^1 entry/)
+  world.address('bank', 'http://127.0.0.1:1')
+  expect(await user('return', '--all')).toMatch(/^3 entry/)
+  expect(failure(await run('user', 'create', '../alice', '--dir', world.net.dir))).toEqual([2, 'usage'])
 })

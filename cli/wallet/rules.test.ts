@@ -147,6 +147,12 @@ describe('choosing tokens (U2)', () => {
     )
   })
 
+  it('takes no tokens of another value', () => {
+    expect(() => chooseTokens(hold(issue(1, 5)), 2n * value, 2n * value, 0)).toThrow(
+      '1 tokens are needed and 0 are free',
+    )
+  })
+
   it('refuses a price of 0, one that is no multiple, one for too many tokens or withdrawals, and says what the rest is in', () => {
     const code = (work: () => unknown): string => {
       try {

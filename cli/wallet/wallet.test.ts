@@ -18,9 +18,10 @@ import { CertificateChecks, certificateToText } from '../shared/identity.ts'
 import { paymentDigest, returnTo } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { serviceNamed } from '../shared/services.ts'
-import { endMember, identify, openAccount } from '../testing/bank.ts'
+import { decideBlock, endMember, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, returnWith, userKey } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld, type ScriptedAuditor } from '../testing/party-world.ts'
+import { Counterparties } from './counterparties.ts'
 import { openWalletHome, renewHome } from './home.ts'
 import { backUp, restoreWallet } from './operations.ts'
 import type { PaymentState } from './rules.ts'
@@ -118,6 +119,23 @@ it('a wallet gives back what is unused of a payment whose auditor has ended (U4)
   const wallet = await world.wallet('alice')
   await wallet.recover()
   expect(world.moneyOf(wallet)).toBe(3n)
+})
+
+it('a wallet keeps a claim if the bank has paid for all of a payment whose auditor has ended (U4)', async () => {
+  const { world, auditor } = await setUp()
+  const till = await world.till('kiosk')
+  const before = await world.wallet('alice', 2)
+  await before.withdraw(2)
+  till.till.take = () => Promise.reject(new MupibError('stopped', 'the till stops'))
+  const { entry } = await before.pay(newspaper())
+  await Promise.all([till.stop(), before.close()])
+  await world.bank.openAccount(auditor.identity.certificate)
+  await world.bank.redeem([decideBlock(world.net.ledger, userKey('alice'), [entry.payment])], 'operator')
+  endMember(world.net, 'auditor')
+  await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
+  const wallet = await world.wallet('alice')
+  expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'claim' } }])
+  expect(counts(wallet)).toEqual([0, 0, 2])
 })
 
 describe('withdrawing', () => {
@@ -574,6 +592,30 @@ describe('a payment that nobody answers', () => {
 })
 
 describe('giving back', () => {
+  it('stays open whatever nonsense the bank answers, and ends if all of its tokens are used', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 2)
+    await wallet.withdraw(2)
+    const tokens = wallet.book.tokensIn('free')
+    const takeBack = vi.spyOn(world.bank, 'takeBack').mockRejectedValue(new MupibError('conflict', 'one is used'))
+    expect(await wallet.returnTokens()).toMatchObject([{ problem: { code: 'conflict' } }])
+    expect(takeBack).toHaveBeenCalledOnce()
+    const problem = async () => (await wallet.recover()).outcomes[0]?.problem?.message
+    const states = vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({})
+    expect(await problem()).toMatch(/no state of token bank-1-0/)
+    states.mockRestore()
+    const bank = vi.spyOn(Counterparties.prototype, 'bank')
+    for (const refundedTokens of [-1, 3, 0.5]) {
+      bank.mockResolvedValueOnce({ refundedTokens })
+      expect(await problem()).toMatch(/does not say how many/)
+    }
+    bank.mockRestore()
+    takeBack.mockRestore()
+    await world.bank.takeBack(returnWith(wallet.home.network, wallet.home.key, tokens))
+    expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { refunded: 0 }, problem: undefined }])
+    expect(wallet.balance()).toMatchObject({ returning: 0, open: 0 })
+  })
+
   it('is refunded once, and repeated if the bank did not answer', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)
