@@ -6,17 +6,16 @@ import { check } from '../experiments/checkers/index.ts'
 import type { Engine, EngineRun } from '../experiments/engine.ts'
 import { actionNames, manifestSchema } from '../experiments/manifest.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
+import { loadSimulated } from './build.ts'
 
 const options = { folder: '', progress: () => {}, signal: new AbortController().signal }
 
-const run = (parts: object, seed = 3): ReturnType<Engine> => {
+const manifestOf = (parts: object) => {
   const phases = { warmUp: '300ms', faults: '900ms', settle: '200ms' }
-  const load = { users: 2, rate: 10 }
-  return simulatedEngine(manifestSchema.parse({ name: 'test', title: 'test', load, phases, ...parts }), {
-    ...options,
-    seed,
-  })
+  return manifestSchema.parse({ name: 'test', title: 'test', load: { users: 2, rate: 10 }, phases, ...parts })
 }
+
+const run = (parts: object, seed = 3): ReturnType<Engine> => simulatedEngine(manifestOf(parts), { ...options, seed })
 
 const broken = (seen: EngineRun): string[] =>
   check(seen).flatMap(({ invariant, verdict, evidence }) =>
@@ -38,6 +37,14 @@ describe('an experiment in a simulated world', () => {
     ).toBeGreaterThan(5)
     expect([again.traceHash, again.history]).toEqual([first.traceHash, first.history])
     expect(other.traceHash).not.toBe(first.traceHash)
+  })
+
+  it('is not affected by a run before it that broke off while connections were open', async () => {
+    const first = await run({})
+    const { runSimulated } = await loadSimulated<typeof import('./experiment.ts')>('testnet/simulated/experiment.ts')
+    const cut = runSimulated(manifestOf({}), { ...options, seed: 3, eventsMax: 3_000 })
+    await expect(cut).rejects.toThrow('does not end')
+    expect((await run({})).traceHash).toBe(first.traceHash)
   })
 
   it('leaves nothing in memory, so that a search can run thousands', async () => {

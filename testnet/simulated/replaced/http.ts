@@ -6,7 +6,7 @@ import * as net from './net.ts'
 
 export * from 'node:http'
 
-type Parsed = Duplex & { readonly parser?: { remove(): void; close(): void } | null }
+type Parsed = Duplex & { parser?: { remove(): void; close(): void } | null }
 
 /** Connections that have not closed. Those of a process that was killed never do. */
 const unclosed = new Set<Parsed>()
@@ -25,9 +25,11 @@ const closers = new Set<() => void>()
  */
 export function freeHttp(): void {
   for (const close of closers) close()
-  for (const { parser } of unclosed) {
-    parser?.remove()
-    parser?.close()
+  for (const socket of unclosed) {
+    socket.parser?.remove()
+    socket.parser?.close()
+    // or a socket that closes after this would put its dead parser into Node's pool, for the next world to use
+    socket.parser = null
   }
   unclosed.clear()
 }
