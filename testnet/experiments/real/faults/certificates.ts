@@ -155,6 +155,8 @@ export const join: Begin<'join'> = async (context, { member }) => {
     field.newAccounts.add(actor)
     await insist(() => field.join(member), signal)
     const accept = async (vendor: Actor): Promise<void> => {
+      // nobody tells a revoked till of the newcomer, so it would not start again
+      if (field.revoked.has(vendor.name)) return
       const refusal = await field.restart(vendor.name, () => acceptAuditor(vendor, member))
       if (refusal) throw refusal
     }
