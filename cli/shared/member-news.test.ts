@@ -144,6 +144,14 @@ describe('news of members', () => {
     expect((await world.wallet('alice', 10, { auditor: 'late' })).balance()).toMatchObject({ auditor: 'late' })
   })
 
+  it('does not let a wallet that reaches nobody believe that its auditor was never admitted', async () => {
+    world.address('bank', 'http://127.0.0.1:1')
+    await expect(world.wallet('alice', 10, { auditor: 'late' })).rejects.toMatchObject({
+      code: 'not_admitted',
+      hint: expect.stringMatching(/^asking for news failed: .*does not answer/),
+    })
+  })
+
   it('lets a wallet use an auditor that was admitted after genesis', async () => {
     await expect(world.wallet('alice', 10, { auditor: 'late' })).rejects.toMatchObject({ code: 'not_admitted' })
     admit(world.net, (await identify(world.net, 'auditor', 'late')).certificate)

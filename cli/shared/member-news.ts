@@ -198,15 +198,22 @@ export class MemberNews {
   async read<T>(statement: () => T, signer?: PartyName): Promise<T> {
     const asked: readonly Source[] =
       signer?.role === 'bank' || signer?.role === 'auditor' ? [{ role: signer.role, name: signer.name }] : this.#sources
-    const insist = () => Promise.all(asked.map(source => this.#learnAll(source, neededLimitMs)))
-    for (const learn of [() => this.#refreshNow(), insist])
+    let failures: (MupibError | undefined)[] = []
+    for (let attempt = 0; ; attempt++)
       try {
         return statement()
       } catch (error) {
-        if (toMupibError(error).code !== 'not_admitted') throw error
-        await learn()
+        const { code, message, fields } = toMupibError(error)
+        if (code !== 'not_admitted') throw error
+        if (attempt === 0) await this.#refreshNow()
+        else if (attempt === 1) failures = await Promise.all(asked.map(source => this.#learnAll(source, neededLimitMs)))
+        else if (failures.includes(undefined)) throw error
+        else
+          throw new MupibError(code, `${message}, as far as is known here`, {
+            ...fields,
+            hint: `asking for news failed: ${failures[0]!.message}`,
+          })
       }
-    return statement()
   }
 
   #refreshNow(): Promise<void> {
@@ -221,11 +228,14 @@ export class MemberNews {
     await Promise.all(this.#sources.map(source => this.#learnAll(source)))
   }
 
-  async #learnAll(source: Source, limitMs = refreshLimitMs): Promise<void> {
+  /** Returns why it failed, if it did. */
+  async #learnAll(source: Source, limitMs = refreshLimitMs): Promise<MupibError | undefined> {
     try {
       while (await this.#ask(source, limitMs));
+      return undefined
     } catch (error) {
       this.#failed(source, error)
+      return toMupibError(error)
     }
   }
 
