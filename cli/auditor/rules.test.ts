@@ -106,6 +106,13 @@ describe('the queue', () => {
     expect(effects.filter(({ type }) => type === 'submit')).toHaveLength(1)
   })
 
+  it('sends no block at a flush while the W after the last one is unknown', () => {
+    const flush: Event = { type: 'flush', now: 0 }
+    const waiting = run(start(), present('a', 1), flush, present('b', 1), decide, flush)
+    expect(waiting.state.block).toBeUndefined()
+    expect(names(run(waiting.state, trust()).state.block!.payments)).toEqual(['b'])
+  })
+
   it('Q13: takes what a lost store had approved, whatever W is, as soon as one record can hold it', () => {
     const restore = (digest: string, tokens: number): Event =>
       ({ ...present(digest, tokens), type: 'restore' }) as Event

@@ -105,6 +105,13 @@ describe('the journal', () => {
     )
   })
 
+  it('takes a transfer to another payee under a used reference for no repeat (BA4)', () => {
+    const occasion = { reference: '1', time: 7, amount: createAmount(1n) }
+    const transfers = ['bb', 'cc'].map(payee => transferEvent(occasion, 'aa', payee))
+    const outcomes = new MemoryBooks(parties).book([depositEvent(occasion, 'aa'), ...transfers])
+    expect(outcomes).toEqual(['booked', 'booked', 'conflict'])
+  })
+
   it('holds 2^63 - 1 minor units and not one more', () => {
     const books = new MemoryBooks(['aa', 'bb'])
     const of = (reference: string, value: bigint) => ({ reference, time: 1, amount: createAmount(value) })

@@ -158,6 +158,8 @@ describe('a channel', () => {
     })
     await expect(bank.openChannel(await agree({ openBy: Date.now() - 1 }, party))).rejects.toMatchObject({
       code: 'too_late',
+      // the bank's own refusal, before it has taken any money
+      hint: 'a later openBy',
     })
     await expect(bank.openChannel(await agree({ network: '00'.repeat(32) }, party))).rejects.toMatchObject({
       code: 'wrong_network',

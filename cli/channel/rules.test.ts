@@ -525,6 +525,8 @@ describe('a vendor', () => {
     for (const [index, wrong] of [
       [3, signature.with(0, signature[0]! ^ 1)],
       [2, client.lockKey.sign(lockedMessage(made[2]!)).signature],
+      // the true release, for a close that pays less
+      [2, signature],
     ] as const) {
       const { pair: other } = payments(3)
       take(other, made[1]!, made[2]!, made[3]!)
@@ -558,6 +560,10 @@ describe('a vendor', () => {
     const late = pair.tellVendor({ type: 'payments', payments: [made[3]!], now: testExpiry - 9_000 })
     expect(types(late)).toEqual(['persist', 'claim', 'send'])
     expect(pair.claim()).toMatchObject({ form: 'vendor', index: 2 })
+  })
+
+  it('claims nothing of a channel without payments (CV8)', () => {
+    expect(types(pairOf().tellVendor({ type: 'end' }))).toEqual(['persist'])
   })
 
   it('claims what it holds when it wants to end, once (CV8)', () => {

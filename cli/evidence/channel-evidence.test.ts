@@ -123,5 +123,6 @@ it('the ledger’s answer to a contested close convicts the client, to any other
   })
   const refused = expect.objectContaining({ code: 'bad_proof' })
   for (const answer of [closing!, calm!]) expect(() => judge('contested_close', lied, answer)).toThrow(refused)
+  expect(() => judge('contested_close', honest, contested!)).toThrow(/not about the channel/)
   expect(() => judge('contested_close', honest, calm!)).toThrow(/nobody contested/)
 })

@@ -182,6 +182,14 @@ describe('a signed request', () => {
   })
 })
 
+it.each([{ name: 'bank-2' }, { role: 'auditor' as const }])(
+  'a request that was signed for %j is refused',
+  async other => {
+    const { headers } = signRequest(alice, { ...peer(), ...other }, account)
+    expect((await replyTo(headers)).status).toBe(401)
+  },
+)
+
 const account = { method: 'GET', path: '/account', body: new Uint8Array(0) }
 
 async function replyTo(headers: Record<string, string>) {

@@ -147,6 +147,11 @@ describe('choosing tokens (U2)', () => {
     )
   })
 
+  it('takes those that expire first, even if they were published later', () => {
+    const sooner = issue(2, 1).map(token => ({ ...token, group: { ...token.group, payBy: 5 } }))
+    expect(chooseTokens(hold(issue(1, 1), sooner), value, value, 0)).toMatchObject([{ group: { publication: 2 } }])
+  })
+
   it('takes no tokens of another value', () => {
     expect(() => chooseTokens(hold(issue(1, 5)), 2n * value, 2n * value, 0)).toThrow(
       '1 tokens are needed and 0 are free',
