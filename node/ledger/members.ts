@@ -43,7 +43,7 @@ export interface LedgerFacts {
 }
 
 /** The authority is the first member, and has no name row. */
-export const authorityMember = 0
+const authorityMember = 0
 
 /** Writes the state described by genesis. */
 export function initialState({ timing, authority, validators, members }: LedgerFacts, draft: StateDraft): void {
