@@ -31,7 +31,7 @@ export interface Relay {
 export interface ChannelNews {
   /** This answer and earlier ones cover everything up to this height. */
   readonly height: number
-  readonly statuses: readonly CertifiedStatus[]
+  readonly statuses: readonly DatedStatus[]
   /** The relay repeated itself, or did not wait although it had nothing to tell. Pause before asking it again. */
   readonly isIdle: boolean
 }
