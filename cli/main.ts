@@ -7,7 +7,7 @@ import { MupibError } from '../proto/errors.ts'
 import { addCompletionCommand } from './shared/completion.ts'
 import { errorText, exitCodeOf, exitCodes } from './shared/errors.ts'
 import { outliveOutput } from './shared/interrupt.ts'
-import { defaultDir } from './shared/output.ts'
+import { defaultDir, printable } from './shared/output.ts'
 import { Command } from './shared/program.ts'
 
 interface Group {
@@ -230,7 +230,7 @@ async function run(args: readonly string[]): Promise<void> {
 function fail(error: unknown, args: readonly string[]): void {
   const isJson = args.includes('--json') || (process.stdout.isTTY !== true && !args.includes('--no-json'))
   process.stderr.write(errorText(error, isJson))
-  if (process.env.MUPIB_DEBUG) process.stderr.write(`${inspect(error)}\n`)
+  if (process.env.MUPIB_DEBUG) process.stderr.write(`${printable(inspect(error))}\n`)
   process.exitCode = exitCodeOf(error)
 }
 

@@ -5,6 +5,16 @@ import { type ErrorCode, MupibError } from './errors.ts'
 import type { Digest } from './hash.ts'
 
 /**
+ * Escapes the control characters that `JSON.stringify` leaves as they are. JSON is read on terminals too, and text in
+ * it may come from other parties.
+ */
+export const printableJson = (json: string): string =>
+  json.replace(
+    /[\u007f-\u009f\p{Bidi_Control}]/gu,
+    unsafe => `\\u${unsafe.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+
+/**
  * A value in a JSON document with its path, so errors can name the field. All methods throw the document's error
  * code.
  */

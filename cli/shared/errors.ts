@@ -1,6 +1,7 @@
 // Turns errors into exit codes and into text on stderr: one line for people, one JSON document for scripts.
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
-import { printable } from './output.ts'
+import { printableJson } from '../../proto/json.ts'
+import { printable, toJson } from './output.ts'
 
 /** Exit codes of every command; scripts rely on them. */
 export const exitCodes = { done: 0, refused: 1, usage: 2, unreachable: 3, unknown: 4, bug: 70 } as const
@@ -81,8 +82,7 @@ export function toMupibError(error: unknown): MupibError {
 /** Formats an error for stderr, with a final newline. */
 export function errorText(error: unknown, json: boolean): string {
   const failure = toMupibError(error)
-  if (json)
-    return `${JSON.stringify({ error: failure.toJSON() }, (_, value) => (typeof value === 'bigint' ? String(value) : value))}\n`
+  if (json) return `${printableJson(toJson({ error: failure.toJSON() }))}\n`
   const hint = failure.hint === undefined ? '' : ` (${failure.hint})`
   const stack = failure.code === 'bug' && failure.cause instanceof Error ? `\n${failure.cause.stack}` : ''
   return `${printable(`mupib: ${failure.message} [${failure.code}]${hint}${stack}`)}\n`

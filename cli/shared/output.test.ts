@@ -1,8 +1,11 @@
 // Text from other parties is shown, but never interpreted by the reader's terminal.
-import { expect, it } from 'vitest'
+import type { Command } from 'commander'
+import pino from 'pino'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { createLog } from '../../node/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { errorText } from './errors.ts'
-import { pairs, table } from './output.ts'
+import { outputOf, pairs, table } from './output.ts'
 
 const item = 'tea\u001b[2J\r\n\u202egnp'
 const shown = 'tea\\u{1b}[2J\\u{d}\\u{a}\\u{202e}gnp'
@@ -11,6 +14,20 @@ it('spells out control characters in tables, pairs and errors', () => {
   expect(table([item], [{ head: 'item', cell: row => row }])).toBe(`item\n${shown}`)
   expect(pairs([['item', item]])).toBe(`item  ${shown}`)
   expect(errorText(new MupibError('refused', item), false)).toBe(`mupib: ${shown.replace('\\u{a}', '\n')} [refused]\n`)
+})
+
+it('does so in JSON, too, which means the same afterwards', () => {
+  const message = 'tea\u009b2J\u007f\u202egnp'
+  const lines = [errorText(new MupibError('refused', message), true)]
+  const write = (line: unknown): boolean => lines.push(String(line)) > 0
+  onTestFinished(() => void vi.restoreAllMocks())
+  vi.spyOn(process.stdout, 'write').mockImplementation(write)
+  vi.spyOn(pino, 'destination').mockReturnValue({ write } as never)
+  const output = outputOf({ optsWithGlobals: () => ({ json: true }) } as Command)
+  output.result({ message }, String)
+  output.item({ message }, String)
+  createLog('info', 'kiosk').info({ message })
+  expect(lines).toEqual(Array(4).fill(expect.stringContaining('"message":"tea\\u009b2J\\u007f\\u202egnp"')))
 })
 
 it('lays out a table of any length', () => {

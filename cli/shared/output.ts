@@ -1,6 +1,7 @@
 // What commands print: results on stdout (tables on a terminal, JSON for scripts), progress on stderr.
 import type { Command } from 'commander'
 import { toHex } from '../../proto/bytes.ts'
+import { printableJson } from '../../proto/json.ts'
 
 /** Options that every command has. */
 export interface CommonOptions {
@@ -66,11 +67,11 @@ function createOutput(options: CommonOptions): Output {
   return {
     ...options,
     result(value, text) {
-      const shown = options.json ? toJson(value) : printable(text(value))
+      const shown = options.json ? printableJson(toJson(value)) : printable(text(value))
       if (shown !== '') process.stdout.write(shown.endsWith('\n') ? shown : `${shown}\n`)
     },
     item(value, text) {
-      process.stdout.write(`${options.json ? toJson(value) : printable(text(value))}\n`)
+      process.stdout.write(`${options.json ? printableJson(toJson(value)) : printable(text(value))}\n`)
     },
     progress(text) {
       if (!options.quiet) process.stderr.write(`${printable(text)}\n`)

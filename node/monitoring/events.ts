@@ -2,6 +2,7 @@
 // network explains itself.
 import pino from 'pino'
 import type { Effect } from '../../consensus/types.ts'
+import { printableJson } from '../../proto/json.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { LogLevel } from '../config.ts'
 import type { Commit } from '../replica/executor.ts'
@@ -23,7 +24,7 @@ export interface LogEvent {
  */
 export function createLog(level: LogLevel, name: string): Log {
   const options = { level, base: { node: name }, timestamp: pino.stdTimeFunctions.isoTime }
-  return pino(options, pino.destination({ sync: true }))
+  return pino({ ...options, hooks: { streamWrite: printableJson } }, pino.destination({ sync: true }))
 }
 
 /** Sends events to the log and to subscribers of /events. */
