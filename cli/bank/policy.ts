@@ -1,7 +1,7 @@
 // Decides who gets tokens: anybody with an account and the money, or only those whom an auditor trusts.
 import { MupibError } from '../../proto/errors.ts'
 import { identityOf } from '../shared/actor-home.ts'
-import { replyBytes, signedCall } from '../shared/http.ts'
+import { passOnFrom, replyBytes, signedCall } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { AccountId } from './accounts.ts'
@@ -40,7 +40,8 @@ export function createTrustPolicy(
   async function askBlockSize(account: AccountId): Promise<number | MupibError> {
     try {
       const peer = serviceNamed(home.servicesFile, auditor, 'auditor')
-      const { blockSize } = await signedCall<{ blockSize?: unknown }>(caller, peer, 'GET', `/trust/${account}`)
+      const asked = signedCall<{ blockSize?: unknown }>(caller, peer, 'GET', `/trust/${account}`)
+      const { blockSize } = await asked.catch(passOnFrom(auditor))
       if (typeof blockSize === 'number' && Number.isSafeInteger(blockSize)) return blockSize
       throw new MupibError('refused', `${auditor} did not say how far it trusts this user`)
     } catch (error) {

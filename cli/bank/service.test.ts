@@ -151,12 +151,16 @@ describe('withdrawals', () => {
     const home = { ...served.bank.home, servicesFile: `${served.net.dir}/policy-services.json` }
     policy = createTrustPolicy(home, served.checks, { auditor: 'auditor', minimumBlockSize: 3 })
     await expect(served.withdraw(user, 1)).rejects.toMatchObject({ code: 'unreachable', hint: expect.any(String) })
-    let blockSize: number | string = 'x'.repeat(300_000)
+    let blockSize: number | string | Error = 'x'.repeat(300_000)
     const trusting = createServer({ identity: served.auditor, checks: served.checks })
-    trusting.get('/trust/:user', { config: { access: ['bank'] } }, () => ({ blockSize }))
+    trusting.get('/trust/:user', { config: { access: ['bank'] } }, async () =>
+      blockSize instanceof Error ? Promise.reject(blockSize) : { blockSize },
+    )
     const http = await trusting.listen({ port: 0, host: '127.0.0.1' })
     writeFileSync(home.servicesFile, JSON.stringify({ auditor: http }))
     await expect(served.withdraw(user, 1)).rejects.toMatchObject({ code: 'too_large' })
+    blockSize = new Error('a bug of the auditor, not of the bank')
+    await expect(served.withdraw(user, 1)).rejects.toMatchObject({ code: 'unreachable' })
     blockSize = 2
     await expect(served.withdraw(user, 1)).rejects.toMatchObject({
       code: 'blocked',

@@ -1,7 +1,7 @@
 // Calls our services over HTTP with JSON, and throws their errors as they were there.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Certificate } from '../../proto/certificates.ts'
-import { errorCodes, MupibError } from '../../proto/errors.ts'
+import { type ErrorCode, errorCodes, MupibError } from '../../proto/errors.ts'
 import { parseBounded } from './bounded-json.ts'
 import { exchange, type HttpReply } from './exchange.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
@@ -34,6 +34,23 @@ export function errorIn(body: unknown): MupibError | undefined {
   const { code: _, message, hint, ...fields } = error
   return new MupibError(code, String(message), { ...fields, ...(typeof hint === 'string' ? { hint } : {}) })
 }
+
+/** Codes by which a service admits a fault of its own. */
+export const ownFaults: readonly ErrorCode[] = ['bug', 'store_corrupt', 'store_write_failed', 'disk_full']
+
+/**
+ * Throws what a service tells its caller if a party that it has asked fails. Otherwise that party could have it report
+ * a bug or a damaged store of its own.
+ */
+export const passOnFrom =
+  (party: string) =>
+  (error: unknown): never => {
+    if (!(error instanceof MupibError) || !ownFaults.includes(error.code)) throw error
+    throw new MupibError('unreachable', `${party} is out of order (${error.code})`, {
+      hint: `try again later, or tell the operator of ${party}`,
+      cause: error,
+    })
+  }
 
 /** The party that is called. Its reply must come from there. */
 export interface Peer extends Replier {

@@ -9,6 +9,7 @@ import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { Admission, readBody } from './admission.ts'
 import { toMupibError } from './errors.ts'
+import { ownFaults } from './http.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { toJson } from './output.ts'
 import { removeRunFile, writeRunFile } from './run-file.ts'
@@ -65,13 +66,8 @@ const statusOf = (error: MupibError): number => {
     case 'stopped':
     case 'too_many_files':
       return 503
-    case 'bug':
-    case 'store_corrupt':
-    case 'store_write_failed':
-    case 'disk_full':
-      return 500
     default:
-      return 400
+      return ownFaults.includes(error.code) ? 500 : 400
   }
 }
 
