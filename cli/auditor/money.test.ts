@@ -421,7 +421,8 @@ describe('money', () => {
     })
     await world.serve('bank', server)
     await world.buy(auditor, user, user.tokens)
-    for (reply of [{}, { results: [null] }]) {
+    const { payload } = auditor.outbox.openTransfers()[0]!
+    for (reply of [{}, { results: [null] }, { results: [{ payload, state: ['whatever it likes'] }] }]) {
       await auditor.outbox.settled()
       expect(auditor.outbox.status()).toMatchObject({ transfers: { open: 1, lastFailure: 'malformed' } })
     }

@@ -8,7 +8,7 @@ import { createBackoff } from '../../node/p2p/backoff.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { TurnOfEach } from '../../node/turn.ts'
 import { toHex } from '../../proto/bytes.ts'
-import { MupibError } from '../../proto/errors.ts'
+import { errorCodes, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { statementToJson } from '../../proto/statements.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
@@ -198,7 +198,10 @@ export class Outbox implements Sender {
     const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
     const paid = part.filter(isPaid)
     const failed = part.find(transfer => !isPaid(transfer))
-    if (failed) this.#transfers.of(bank).lastFailure = states.get(failed[1].payload)
+    // anybody may read the status, so a bank must not publish what it likes there
+    if (failed)
+      this.#transfers.of(bank).lastFailure =
+        errorCodes.find(code => code === states.get(failed[1].payload)) ?? 'malformed'
     const { money } = this.#context
     const time = Date.now()
     const operations = paid.flatMap(([number, { payload }]) => [
