@@ -59,6 +59,12 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   expect(remote).toMatchObject({ holds: true, unchecked: [] })
   expect(remote.checks).toHaveLength(good.checks.length - 1)
   expect((await reconcile(output, { ...audit, settlements: [] })).holds).toBe(false)
+  vi.spyOn(world.bank, 'statement').mockResolvedValueOnce([
+    { kind: 'redeem', time: 0, amount: 1.5, balance: 0 },
+  ] as never)
+  expect((await reconcile(output, audit)).unchecked).toMatchObject([
+    { reason: expect.stringMatching(/^the statement of bank/) },
+  ])
   const services = path.join(dir, 'services.json')
   const known = fs.readFileSync(services)
   fs.writeFileSync(services, '{}')

@@ -4,9 +4,10 @@ import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
-import type { StatementOfJson } from '../bank/json.ts'
+import { limits } from '../../proto/limits.ts'
 import { withBank } from '../bank/lazy.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { FieldReader } from '../shared/config.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
 import { replyBytes, signedCall } from '../shared/http.ts'
@@ -142,12 +143,9 @@ async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Pr
   await news.close()
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots, home.members) }
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
-  const { rows } = await signedCall<StatementOfJson>(
-    { ...caller, replyBytesMax: replyBytes.long },
-    peer,
-    'GET',
-    '/statement',
-  )
+  const fieldsOf = (value: unknown): FieldReader => new FieldReader(value, `the statement of ${bank}`, 'malformed')
+  const reply = await signedCall({ ...caller, replyBytesMax: replyBytes.long }, peer, 'GET', '/statement')
+  const rows = fieldsOf(reply).array('rows', Number.MAX_SAFE_INTEGER).map(fieldsOf)
   const transfers = await paidTransfers(caller, home, bank)
   const [key = ''] = auditor.keys
   return {
@@ -155,8 +153,12 @@ async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Pr
       return { auditor: key, payload, payee: toHex(payee), amount: amount.toString() }
     }),
     redemptions: rows
-      .filter(({ kind }) => kind === 'redeem')
-      .map(({ reference, amount }) => ({ auditor: key, record: reference, amount })),
+      .filter(row => row.raw('kind') === 'redeem')
+      .map(row => ({
+        auditor: key,
+        record: row.text('reference'),
+        amount: String(row.amount('amount', limits.amount)),
+      })),
   }
 }
 

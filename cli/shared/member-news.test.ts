@@ -1,6 +1,7 @@
 // Tills and wallets learn about members and revocations from banks and auditors, one of which may hide them.
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
@@ -8,10 +9,13 @@ import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
+import { bringTransfers } from '../vendor/lost-transfers.ts'
 import { backUp, restoreWallet } from '../wallet/operations.ts'
+import { identityOf } from './actor-home.ts'
 import { readAuthorization } from './authorization.ts'
 import * as exchanges from './exchange.ts'
 import { CertificateChecks } from './identity.ts'
+import { MemberNews } from './member-news.ts'
 import { createServer } from './server.ts'
 
 let world: PartyWorld
@@ -32,6 +36,30 @@ describe('news of members', () => {
     revoke(world.net, wallet.home.fingerprint)
     await vi.waitFor(() => expect(till.home.members.isDead(wallet.home.fingerprint)).toBe(true), 5_000)
     expect((await wallet.pay(newspaper)).problem).toMatchObject({ code: 'certificate_dead' })
+  })
+
+  it('is malformed if it has another shape, and so is what a bank says about its loss', async () => {
+    const { till } = await world.till('kiosk')
+    const { home, store } = till
+    const checks = new CertificateChecks(home.roots)
+    const bank = createServer({ identity: identityOf(world.bank.home), checks })
+    let reply: object = {}
+    for (const path of ['/members', '/starts']) bank.get(path, { config: { access: ['vendor'] } }, async () => reply)
+    await world.serve('bank', bank)
+    const log = vi.fn()
+    for (const revocation of ['text', {}, { records: [null], answer: '00' }, { records: ['00'] }]) {
+      reply = { revocation }
+      const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank: 'bank', auditors: [], log })
+      await news.refresh().finally(() => news.close())
+    }
+    expect(log.mock.calls.map(([{ code }]) => code)).toEqual(Array(4).fill('malformed'))
+    const bring = () => bringTransfers(home, checks, new AbortController().signal, store, 'bank')
+    for (reply of [
+      { hasRecovered: false },
+      { booksUpTo: 1e300, hasRecovered: false },
+      { booksUpTo: 0, hasRecovered: 1 },
+    ])
+      await expect(bring()).rejects.toMatchObject({ code: 'malformed' })
   })
 
   it('keeps nobody busy who repeats old news', async () => {

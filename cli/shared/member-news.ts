@@ -8,10 +8,11 @@ import { fromHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { identityOf, type MemberRole, type PartyHome } from './actor-home.ts'
+import { FieldReader } from './config.ts'
 import { toMupibError } from './errors.ts'
 import { longPollMsMin, signedCall } from './http.ts'
 import { CertificateChecks } from './identity.ts'
-import { type AuthorityKind, authorityKinds, checkPage, MemberBook } from './member-book.ts'
+import { authorityKinds, checkPage, MemberBook, pageMax } from './member-book.ts'
 import type { PartyLog } from './party-log.ts'
 import { serviceNamed } from './services.ts'
 import type { PartyName } from './signed-http.ts'
@@ -22,11 +23,6 @@ const refreshLimitMs = 2_000
 const freshMs = 10_000
 /** How long it waits for news without which it cannot go on, in milliseconds. */
 const neededLimitMs = 15_000
-
-interface ToldPage {
-  readonly records: readonly string[]
-  readonly answer: string
-}
 
 /** A bank or an auditor to ask. */
 interface Source {
@@ -111,24 +107,25 @@ export class MemberNews {
     const numbers = `membership=${known.membership.number}&revocation=${known.revocation.number}${loss}${shown}`
     const limits = { signal: this.#closing.signal, ...(limitMs === undefined ? {} : { limitMs }) }
     const caller = { identity: identityOf(home), checks: this.#checks, ...limits }
-    const told = await signedCall<Partial<Record<AuthorityKind, ToldPage>> & { readonly recoveredAt?: unknown }>(
+    const reply = await signedCall(
       caller,
       serviceNamed(home.servicesFile, name, role),
       'GET',
       `/members?${numbers}${limitMs === undefined ? '&wait=1' : ''}`,
     )
+    const told = new FieldReader(reply, `the news of ${name}`, 'malformed')
     const signer = this.#checks.lastOf(role, name, Date.now())
     for (const kind of authorityKinds) {
-      const page = told[kind]
-      if (!page) continue
-      const records = page.records.map(fromHex)
-      checkPage({ records, answer: decodeRecordAnswer(fromHex(page.answer)) }, kind, known[kind], home.genesis)
+      if (!told.has(kind)) continue
+      const page = told.object(kind)
+      const records = page.texts('records', pageMax).map(fromHex)
+      checkPage({ records, answer: decodeRecordAnswer(fromHex(page.text('answer'))) }, kind, known[kind], home.genesis)
       await book.take(records.map(bytes => ({ bytes, answer: undefined })))
     }
-    if (loss !== '' && told.recoveredAt !== undefined && signer) {
+    if (loss !== '' && told.has('recoveredAt') && signer) {
       // after the records, which may admit the signer
       this.#memberChecks.check(signer.der, [role], Date.now())
-      await this.#hearLoss(name, told.recoveredAt)
+      await this.#hearLoss(name, told.raw('recoveredAt'))
     }
     return authorityKinds.some(kind => book.head(kind).number > known[kind].number)
   }

@@ -53,6 +53,7 @@ it('each payment has its own answer or error, and all fail if the request does',
   expect(await answerEach('alone', answer)).toEqual({ of: 'alone' })
   await expect(answerEach({ payments: Array(17).fill('good') }, answer)).rejects.toMatchObject({ code: 'too_many' })
   expect(() => answersIn({ answers: [] }, 1)).toThrow(/no answers/)
+  expect(answersIn({ answers: [null] }, 1)[0]).toThrow(expect.objectContaining({ code: 'malformed' }))
   expect(() => answersIn(null, 1)).toThrow(/no answers/)
   const failing = new Together<string, string>(() => Promise.reject(new MupibError('unreachable', 'nobody')))
   const all = await Promise.allSettled([failing.add('a'), failing.add('b')])

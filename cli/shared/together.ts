@@ -69,6 +69,7 @@ export function answersIn<T>(reply: unknown, count: number): readonly (() => T)[
   return answers.map(answer => () => {
     const error = errorIn(answer)
     if (error) throw error
+    if (answer === null) throw new MupibError('malformed', 'no answer to a payment')
     return answer as T
   })
 }
