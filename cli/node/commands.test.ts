@@ -10,8 +10,10 @@ import { readGenesis } from '../../node/config.ts'
 import { openHome } from '../../node/home.ts'
 import { mayRejoin } from '../../node/replica/journal.ts'
 import { metaKey } from '../../node/storage/keys.ts'
+import { run } from '../testing/in-process.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
 import { rejoinNode } from './rejoin.ts'
+import * as status from './status.ts'
 import { addressesOf, networkStatus } from './status.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'mupib-node-'))
@@ -59,6 +61,11 @@ it('status calls a validator silent that does not answer within seconds', async 
   const status = networkStatus(network.folder)
   vi.advanceTimersByTime(5_000)
   expect(await status).toEqual([{ name: 'v1', state: 'silent', pid: process.pid }])
+})
+
+it('status takes a peer that is none for one that is not connected', async () => {
+  vi.spyOn(status, 'askValidator').mockResolvedValue({ answer: { peers: [null, { connected: true }] }, http: '' })
+  expect((await run('node', 'status', '--http', 'there', '--no-json')).output).toContain('1 of 2')
 })
 
 it('status refuses an address or a run file that is none', () => {

@@ -8,7 +8,7 @@ const shown = (value: unknown): string => (value === undefined || value === null
 
 function peersText(peers: unknown): string {
   if (!Array.isArray(peers)) return '-'
-  return `${peers.filter(peer => (peer as { connected?: unknown }).connected === true).length} of ${peers.length}`
+  return `${peers.filter(peer => peer?.connected === true).length} of ${peers.length}`
 }
 
 function statusText(rows: readonly ValidatorStatus[]): string {

@@ -23,8 +23,9 @@ it('shows a token as redeemed only by its own bank, and believes no block that d
   const validator = createServer({ identity: identityOf(bank.home), checks: new CertificateChecks(bank.home.roots) })
   const anyone = { config: { access: 'anyone' } } as const
   const judged = { publication: 1, index: 0, verdict: '11', reason: 'valid', use: 'consumed' }
+  let payments: unknown = [{ tokens: [judged] }]
   validator.get('/blocks', anyone, async () => [{ digest: 'its digest', time: 'then' }])
-  validator.get('/records/:digest', anyone, async () => ({ payments: [{ tokens: [judged] }] }))
+  validator.get('/records/:digest', anyone, async () => ({ payments }))
   const http = await world.serve('validator', validator)
   const asked = vi.spyOn(status, 'askValidator')
   onTestFinished(() => asked.mockRestore())
@@ -39,4 +40,6 @@ it('shows a token as redeemed only by its own bank, and believes no block that d
   expect((await show('bank')).output).toMatch(/^redeemed .* by auditor [0-9a-f]{64}$/m)
   expect((await show('bank-2')).output).toMatch(/verdict +11 valid, consumed\n$/)
   expect((await show('bank', 1)).errors).toContain('did not consume bank-1-1')
+  for (payments of [undefined, [{}], [{ tokens: 1 }], [{ tokens: [null] }]])
+    expect((await show('bank')).errors).toContain('did not consume bank-1-0')
 })

@@ -51,12 +51,14 @@ export async function showToken(asked: Asked, serial: string): Promise<TokenHist
   const { record, height, transaction } = token.consumed
   const [blocks, { payments }] = await Promise.all([
     call<NonNullable<TokenHistory['block']>[]>(http, 'GET', `/blocks?from=${height}&limit=1`),
-    call<{ payments: TransactionVerdict[] }>(http, 'GET', `/records/${record}`),
+    call<{ payments?: TransactionVerdict[] }>(http, 'GET', `/records/${record}`),
   ])
   const block = blocks[0]
-  const payment = payments[transaction]
-  const decided = payment?.tokens.find(
-    judged => judged.publication === publication && judged.index === index && judged.use === 'consumed',
+  const payment = payments?.[transaction]
+  // a validator may send anything
+  const tokens: readonly (TokenVerdict | null)[] = Array.isArray(payment?.tokens) ? payment.tokens : []
+  const decided = tokens.find(
+    judged => judged?.publication === publication && judged.index === index && judged.use === 'consumed',
   )
   if (!block || !payment || !decided)
     throw new MupibError('bad_proof', `the validator at ${http} names a block that did not consume ${serial}`)
