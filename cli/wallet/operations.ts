@@ -140,7 +140,8 @@ export async function restoreWallet(
     genesis.roots.map(({ der }) => parseCertificate(der)),
   )
   checkVacant(folder)
-  if (statOf(join(folder, 'genesis.json')) && statOf(join(folder, 'users')))
+  // genesis alone does not tell, because a wallet on its own machine may have it in its folder
+  if (statOf(join(folder, 'genesis.json')) && ['users', 'validators'].some(part => statOf(join(folder, part))))
     throw new MupibError('bad_input', `${folder} holds a network`, { hint: 'name a new folder with --dir' })
   // the store comes first, so that a folder with a config is a complete wallet
   const database = await openLevelDatabase(join(folder, 'store'), { genesisHash: bytesOfHex(backup.network) })

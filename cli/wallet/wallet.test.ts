@@ -732,6 +732,10 @@ describe('a restored wallet', () => {
     fs.writeFileSync(secret, 'correct horse')
     await backUp(wallet, file, undefined)
     await expect(restoreWallet(file, dir, dir, undefined)).rejects.toThrow(/holds a network/)
+    const fresh = path.join(dir, 'fresh')
+    fs.mkdirSync(path.join(fresh, 'validators'), { recursive: true })
+    fs.copyFileSync(path.join(dir, 'genesis.json'), path.join(fresh, 'genesis.json'))
+    await expect(restoreWallet(file, fresh, dir, undefined)).rejects.toThrow(/holds a network/)
     const good = JSON.parse(fs.readFileSync(file, 'utf8'))
     for (const [change, error] of [
       [{ format: 'mupib-wallet/2' }, /format must be/],
