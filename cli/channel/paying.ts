@@ -284,7 +284,9 @@ async function openUnits(
   // a pipe or a terminal has no positions, which would show only after the first payment
   if (found && !found.isFile() && !found.isCharacterDevice()) throw unfit(noFile)
   const size = found?.isFile() ? found.size : 0
-  if (size > 0 && (size < kept * chunkBytes || size > made * chunkBytes)) throw unfit(otherFile)
+  if (size > made * chunkBytes) throw unfit(otherFile)
+  if (size > 0 && size < kept * chunkBytes)
+    throw unfit(`${otherFile}, or lacks some that were bought without it and do not come again`)
   const file = await open(out, constants.O_RDWR | constants.O_CREAT)
   if (isatty(file.fd)) return abandon(unfit(noFile), file)
   const isOnDisk = (await file.stat()).isFile()

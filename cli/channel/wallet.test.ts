@@ -627,6 +627,7 @@ describe('a channel of a wallet', () => {
       await pair.pay(count, { out })
       await expect(pair.pay(1, { out: key })).rejects.toThrow('holds something else')
     }
+    await expect(pair.pay(1, { out: key })).rejects.toThrow('or lacks some that were bought without it')
     expect(fs.readFileSync(key, 'utf8')).toBe('secret')
     expect(await pair.pay(1_000, { out, ahead: 8 })).toMatchObject({ paid: pieces - 7, left: 0 })
     expect(fs.readFileSync(out)).toEqual(sold)
@@ -642,12 +643,14 @@ describe('a channel of a wallet', () => {
   it('delivers what an interrupted run had paid for, even if nothing is left to pay', async () => {
     const file = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-goods-')), 'goods')
     onTestFinished(() => fs.rmSync(path.dirname(file), { recursive: true }))
-    fs.writeFileSync(file, randomBytes(64))
+    fs.writeFileSync(file, randomBytes(60))
     const pair = await Pair.start({ channels: { ...channelTerms, file, chunkBytes: 16 } })
     await pair.open(4)
     // pieces that cannot be written do not count as served
     await expect(pair.pay(4, { ahead: 4, out: '/dev/full' })).rejects.toThrow(/ENOSPC/)
     expect(await pair.pay(4, { ahead: 4, out: `${file}.got` })).toMatchObject({ ended: null })
+    // the file is whole, although its last piece is short
+    expect(await pair.pay(1, { out: `${file}.got` })).toMatchObject({ paid: 0, ended: null })
     expect(fs.readFileSync(`${file}.got`)).toEqual(fs.readFileSync(file))
   })
 
