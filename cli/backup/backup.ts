@@ -8,6 +8,7 @@ import { identityOf, openPartyHome, type PartyHome, readOwnCertificate, runningS
 import { toMupibError } from '../shared/errors.ts'
 import { besideFile, readConfig, readJson, statOf } from '../shared/files.ts'
 import { ownService } from '../shared/http.ts'
+import { interruptible } from '../shared/interrupt.ts'
 import { outputFolder } from '../shared/output-paths.ts'
 import { makeWhole } from '../shared/own-folders.ts'
 import { copyFolder, copyStores } from '../shared/store-copies.ts'
@@ -108,7 +109,10 @@ async function takeFromService(home: PartyHome, http: string, to: string): Promi
   // a killed backup may have had the same process id
   rmSync(made, { recursive: true, force: true })
   try {
-    await ownService(identityOf(home), http, copyMsMax)('POST', '/copies', { process: process.pid })
+    // or Ctrl-C would leave the draft behind
+    await interruptible(signal =>
+      ownService(identityOf(home), http, { limitMs: copyMsMax, signal })('POST', '/copies', { process: process.pid }),
+    )
     cpSync(made, to, { recursive: true })
     return true
   } catch (error) {

@@ -196,11 +196,11 @@ export function signedCall<T>(
 }
 
 /** Calls a party's own service as its operator, signing with the key of the service and believing no other. */
-export function ownService(identity: Identity, base: string, limitMs = answerTimeoutMs) {
+export function ownService(identity: Identity, base: string, limits: CallLimits = {}) {
   const checks = new CertificateChecks(identity.roots)
   const { name, role } = identity.certificate
   // an operator's own lists may be long, and the service is trusted
-  const caller = { identity, checks, limitMs, replyBytesMax: Number.POSITIVE_INFINITY }
+  const caller = { identity, checks, ...limits, replyBytesMax: Number.POSITIVE_INFINITY }
   return <T>(method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> =>
     signedCall(caller, { base, name, role, publicKey: identity.key.publicKey }, method, path, body)
 }

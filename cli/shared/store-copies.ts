@@ -42,7 +42,8 @@ export function addCopyRoute(server: FastifyInstance, home: ServiceHome): void {
     removeLeft()
     // a repeat of the request must not touch what the backup is reading
     if (statOf(folder)) throw new MupibError('conflict', `${folder} is there already`)
-    await copyStores(home, folder)
+    // the backup may have been interrupted meanwhile
+    await copyStores(home, folder).finally(removeLeft)
     return {}
   })
 }
