@@ -6,8 +6,9 @@ import type { Digest } from '../../proto/hash.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
-import { ownService } from '../shared/http.ts'
+import { ownService, silentMs } from '../shared/http.ts'
 import { interruptible, unlessAborted } from '../shared/interrupt.ts'
+import { atMost } from '../shared/timers.ts'
 import type { VendorChannelShown } from '../vendor/channels.ts'
 import { openVendorHome, vendorFolder } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
@@ -130,9 +131,12 @@ async function claimOf(
 /** Returns all channels of a wallet. */
 export async function showChannels(whose: Whose): Promise<ClientChannelShown[]> {
   return withChannels(whose, async channels => {
+    const update = async (): Promise<void> => {
+      for (const channel of await channels.store.channels())
+        if (channels.store.certified(channel)?.status.state !== 'settled') await channels.ask(channel).catch(() => {})
+    }
     // works without the bank, because this only looks at what is here
-    for (const channel of await channels.store.channels())
-      if (channels.store.certified(channel)?.status.state !== 'settled') await channels.ask(channel).catch(() => {})
+    await atMost(silentMs, update())
     return channels.list()
   })
 }
@@ -146,8 +150,11 @@ export async function showChannel(
 > {
   return withChannels(whose, async channels => {
     const channel = await channels.named(given)
-    await channels.ask(channel).catch(() => {})
-    const reputations = await channels.reputations(channel).catch(() => undefined)
+    const asked = channels.ask(channel).catch(() => {})
+    const reputations = await atMost(
+      silentMs,
+      asked.then(() => channels.reputations(channel)),
+    ).catch(() => undefined)
     return { ...(await channels.shown(channel)), ...(reputations ? { reputations } : {}) }
   })
 }

@@ -27,6 +27,7 @@ import { createServer } from '../shared/server.ts'
 import { Budget } from '../shared/shares.ts'
 import { atMost } from '../shared/timers.ts'
 import { identify, openAccount, revoke } from '../testing/bank.ts'
+import { silentFor } from '../testing/in-process.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
 import { checkRoom } from '../vendor/channel-offers.ts'
 import { openVendorHome } from '../vendor/home.ts'
@@ -474,6 +475,14 @@ describe('a channel of a wallet', () => {
     show.mockRestore()
     const once = { count: 1, rate: undefined, seconds: undefined, ahead: 1, out: undefined }
     expect(await payChannel(pair.whose, channel, once, () => {})).toMatchObject({ served: 1 })
+  })
+
+  it('is shown as it is known here if the bank is silent', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    pair.world.address('bank', await silentFor(5_000))
+    expect(await showChannels(pair.whose)).toMatchObject([{ channel, state: 'open' }])
+    expect(await showChannel(pair.whose, channel)).toMatchObject({ state: 'open' })
   })
 
   it('tells an old copy of the wallet what it is, whatever that tries', async () => {

@@ -48,7 +48,7 @@ export function addEvidenceCommands(program: Command): void {
     .examples('mupib evidence list', 'mupib evidence list --http http://127.0.0.1:4080 --json')
     .does(async (output, options: Options) => {
       const { listEvidence } = await evidenceModule()
-      output.result(await listEvidence({ dir: output.dir, ...options }), listText)
+      output.result(await listEvidence({ dir: output.dir, ...options, onGap: output.progress }), listText)
     })
   evidence
     .command('show <id>')
@@ -58,7 +58,8 @@ export function addEvidenceCommands(program: Command): void {
     .examples('mupib evidence show 5d1e7a > evidence.json', 'mupib verify evidence.json --genesis .mupib/genesis.json')
     .does(async (output, id: string, options: Options) => {
       const { showEvidence } = await evidenceModule()
-      output.result(await showEvidence({ dir: output.dir, ...options }, id), file => toJson(file, 2))
+      const asked = { dir: output.dir, ...options, onGap: output.progress }
+      output.result(await showEvidence(asked, id), file => toJson(file, 2))
     })
   addMake(evidence, genesis)
 }

@@ -10,6 +10,7 @@ import { CertificateChecks } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
 import { Scene } from '../testing/evidence.ts'
 import { writeHome } from '../testing/homes.ts'
+import { silentFor } from '../testing/in-process.ts'
 import { verifyFile } from '../verify/verify.ts'
 import type { Claim } from './claims.ts'
 import { listEvidence, showEvidence } from './evidence.ts'
@@ -134,6 +135,15 @@ describe('evidence', () => {
       await expect(showEvidence({ dir, http }, finding.id.slice(0, 3))).rejects.toMatchObject({ code: 'usage' })
       // an empty list would say that nobody cheated
       await expect(listEvidence({ dir, http: 'http://127.0.0.1:1' })).rejects.toMatchObject({ code: 'unreachable' })
+      const silent = await silentFor(5_000)
+      fs.writeFileSync(path.join(dir, 'services.json'), JSON.stringify({ auditor: silent }))
+      const notes: string[] = []
+      expect(await listEvidence({ dir, http, onGap: note => notes.push(note) })).toHaveLength(2)
+      expect(notes).toEqual([expect.stringContaining(`${silent}/findings`)])
+      fs.mkdirSync(path.join(dir, 'validators', 'v1'), { recursive: true })
+      const running = JSON.stringify({ pid: process.pid, http: silent })
+      fs.writeFileSync(path.join(dir, 'validators', 'v1', 'run.json'), running)
+      await expect(listEvidence({ dir })).rejects.toMatchObject({ code: 'timeout' })
       write(slander)
       expect(() => verifyFile(file, genesisFile)).toThrow(expect.objectContaining({ code: 'bad_proof' }))
       write({ ...found, kind: 'nothing' })

@@ -9,8 +9,9 @@ import type { Digest } from '../../proto/hash.ts'
 import { openAuditorHome } from '../auditor/home.ts'
 import { type Asked, addressesOf } from '../node/status.ts'
 import { identityOf, type PartyHome } from '../shared/actor-home.ts'
+import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
-import { call, ownService, replyBytes } from '../shared/http.ts'
+import { call, ownService, replyBytes, silentMs } from '../shared/http.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { Evidence, VerifiedEvidence } from './claims.ts'
 import { evidenceFormat, evidenceId, evidenceToJson, parseEvidence } from './evidence-file.ts'
@@ -19,6 +20,8 @@ import { verifyEvidence } from './verify.ts'
 /** Whom to ask, and the genesis file to check against; by default the directory's. */
 export interface AskedForEvidence extends Asked {
   readonly genesis?: string
+  /** Hears of each party that did not answer. */
+  readonly onGap?: (note: string) => void
 }
 
 /** A piece of evidence in a list. */
@@ -80,14 +83,21 @@ function weigh(file: object, genesis: Genesis): Piece[] {
 /** Pieces of one validator or auditor that are examined. */
 const findingsMax = 4_096
 
+/** Returns the answers that came. Reports the others, or a short list would say that nobody else cheated. */
+function answered<T>(answers: readonly PromiseSettledResult<T>[], { onGap }: AskedForEvidence): T[] {
+  for (const answer of answers)
+    if (answer.status === 'rejected') onGap?.(`evidence may be missing: ${toMupibError(answer.reason).message}`)
+  return answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
+}
+
 /** Returns what the reachable validators have kept. Throws `unreachable` if there are none. */
-async function keptByValidators(asked: Asked, network: Digest): Promise<object[]> {
+async function keptByValidators(asked: AskedForEvidence, network: Digest): Promise<object[]> {
+  // one that is named gets all the time that a long list takes
+  const limits = { replyBytesMax: replyBytes.long, ...(asked.http === undefined && { limitMs: silentMs }) }
   const answers = await Promise.allSettled(
-    addressesOf(asked).map(http =>
-      call<KeptByValidator[]>(http, 'GET', '/evidence', undefined, { replyBytesMax: replyBytes.long }),
-    ),
+    addressesOf(asked).map(http => call<KeptByValidator[]>(http, 'GET', '/evidence', undefined, limits)),
   )
-  const lists = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
+  const lists = answered(answers, asked)
   const failed = answers.find(answer => answer.status === 'rejected')
   if (lists.length === 0 && failed) throw failed.reason
   // any of them may lie
@@ -113,23 +123,21 @@ export function auditorHomes(dir: string, genesis: Genesis): PartyHome[] {
 }
 
 /** Returns the findings of auditors whose keys are in the directory. Skips those that do not answer. */
-async function foundByAuditors(dir: string, genesis: Genesis): Promise<object[]> {
+async function foundByAuditors(asked: AskedForEvidence, genesis: Genesis): Promise<object[]> {
   const answers = await Promise.allSettled(
-    auditorHomes(dir, genesis).map(async home => {
+    auditorHomes(asked.dir, genesis).map(async home => {
       const { base } = serviceNamed(home.servicesFile, home.name, 'auditor')
-      return ownService(identityOf(home), base)<object[]>('GET', '/findings')
+      return ownService(identityOf(home), base, { limitMs: silentMs })<object[]>('GET', '/findings')
     }),
   )
-  return answers.flatMap(answer =>
-    answer.status === 'fulfilled' && Array.isArray(answer.value) ? answer.value.slice(0, findingsMax) : [],
-  )
+  return answered(answers, asked).flatMap(list => (Array.isArray(list) ? list.slice(0, findingsMax) : []))
 }
 
 async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<Piece[]> {
   const genesis = readGenesis(file ?? join(asked.dir, 'genesis.json'))
   const [kept, found] = await Promise.all([
     keptByValidators(asked, genesisHash(genesis)),
-    foundByAuditors(asked.dir, genesis),
+    foundByAuditors(asked, genesis),
   ])
   const byId = new Map<Digest, Piece>()
   for (const piece of [...kept, ...found].flatMap(given => weigh(given, genesis))) byId.set(piece.item.id, piece)

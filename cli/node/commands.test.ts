@@ -1,7 +1,8 @@
 // A validator's commands in this process: a question on a terminal, and validators that do not answer.
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
@@ -10,11 +11,11 @@ import { readGenesis } from '../../node/config.ts'
 import { openHome } from '../../node/home.ts'
 import { mayRejoin } from '../../node/replica/journal.ts'
 import { metaKey } from '../../node/storage/keys.ts'
-import { run } from '../testing/in-process.ts'
+import { run, silentFor } from '../testing/in-process.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
 import { rejoinNode } from './rejoin.ts'
 import * as status from './status.ts'
-import { addressesOf, networkStatus } from './status.ts'
+import { addressesOf, askValidator, networkStatus } from './status.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'mupib-node-'))
 let network: SoloNetwork
@@ -52,15 +53,22 @@ it.each([
 })
 
 it('status calls a validator silent that does not answer within seconds', async () => {
-  const server = createServer(socket => socket.resume()).listen(0, '127.0.0.1')
+  writeFileSync(join(network.folder, 'run.json'), JSON.stringify({ pid: process.pid, http: await silentFor(5_000) }))
+  expect(await networkStatus(network.folder)).toEqual([{ name: 'v1', state: 'silent', pid: process.pid }])
+})
+
+it('asks the next validator if one is silent, and takes its refusal for the answer', async () => {
+  const refusal = { error: { code: 'not_found', message: 'no such token' } }
+  const server = createServer((_, reply) => reply.writeHead(404).end(JSON.stringify(refusal))).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')
-  const http = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  writeFileSync(join(network.folder, 'run.json'), JSON.stringify({ pid: process.pid, http }))
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
-  const status = networkStatus(network.folder)
-  vi.advanceTimersByTime(5_000)
-  expect(await status).toEqual([{ name: 'v1', state: 'silent', pid: process.pid }])
+  const several = join(dir, 'several')
+  const addresses = [await silentFor(1_000), `http://127.0.0.1:${(server.address() as AddressInfo).port}`]
+  for (const [at, http] of addresses.entries()) {
+    mkdirSync(join(several, 'validators', `v${at}`), { recursive: true })
+    writeFileSync(join(several, 'validators', `v${at}`, 'run.json'), JSON.stringify({ pid: process.pid, http }))
+  }
+  await expect(askValidator({ dir: several }, '/tokens/bank-1-0')).rejects.toMatchObject(refusal.error)
 })
 
 it('status takes a peer that is none for one that is not connected', async () => {

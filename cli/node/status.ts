@@ -4,7 +4,8 @@ import { basename, join, resolve } from 'node:path'
 import { readValidatorConfig } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { statOf } from '../shared/files.ts'
-import { call } from '../shared/http.ts'
+import { firstAnswer } from '../shared/first-answer.ts'
+import { call, silentMs } from '../shared/http.ts'
 import { type RunInfo, readRunFile } from '../shared/run-file.ts'
 
 interface ValidatorFolder {
@@ -65,9 +66,6 @@ export function addressesOf({ dir, http, config }: Asked): string[] {
 
 export type ValidatorStatus = Record<string, unknown>
 
-/** A validator that takes longer to tell its status counts as silent, so that it does not hide those of the others. */
-const silentMs = 5_000
-
 /** Returns the status of all validators in a directory, including dead ones. */
 export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
   return Promise.all(
@@ -83,19 +81,26 @@ export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
   )
 }
 
+/** How long a validator may be silent before the next one is asked as well, in milliseconds. */
+const patienceMs = 1_000
+
 /** Asks one validator after another until one answers, and returns which did. Throws its error, or `unreachable`. */
 export async function askValidator<T>(
   asked: Asked,
   path: string,
 ): Promise<{ readonly answer: T; readonly http: string }> {
-  let last: unknown
-  for (const http of addressesOf(asked)) {
+  const asks = addressesOf(asked).map(http => async (signal: AbortSignal) => {
     try {
-      return { answer: await call<T>(http, 'GET', path), http }
+      return { answer: await call<T>(http, 'GET', path, undefined, { signal }), http }
     } catch (error) {
-      if (!(error instanceof MupibError) || (error.code !== 'unreachable' && error.code !== 'timeout')) throw error
-      last = error
+      if (error instanceof MupibError && (error.code === 'unreachable' || error.code === 'timeout')) throw error
+      // an answer as well
+      return { refusal: error }
     }
-  }
-  throw last
+  })
+  const first = await firstAnswer(asks, patienceMs, new AbortController().signal).catch((failed: AggregateError) => {
+    throw failed.errors.at(-1)
+  })
+  if ('refusal' in first) throw first.refusal
+  return first
 }

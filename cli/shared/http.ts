@@ -10,6 +10,8 @@ import { hasCode, isSigned, type PartyName, type Replier, signRequest, verifyRep
 
 /** How long a service may take to answer a request, in milliseconds. */
 const answerTimeoutMs = 120_000
+/** How long a command waits for a party that it can do without, in milliseconds. */
+export const silentMs = 5_000
 /** Longest bodies of replies, in bytes. */
 export const replyBytes = {
   /** For a few statements, or the results of 256 orders. There may be one for each sale or order, so none may take long. */

@@ -1,5 +1,7 @@
 // Commands without a process of their own, for tests.
-import { vi } from 'vitest'
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { onTestFinished, vi } from 'vitest'
 import { createProgram } from '../main.ts'
 import { errorText, exitCodeOf } from '../shared/errors.ts'
 import type { Result } from './programs.ts'
@@ -23,4 +25,19 @@ export async function run(...args: string[]): Promise<Result> {
     process.exitCode = before
     written.mockRestore()
   }
+}
+
+/** Returns the address of a service that takes calls and never answers, like one that is paused. */
+export async function silentService(onCall: () => void): Promise<string> {
+  const server = createServer(socket => socket.on('error', () => {}).once('data', onCall)).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+/** Does the same, and fakes the timers for the rest of the test: each call lets this many milliseconds pass. */
+export function silentFor(milliseconds: number): Promise<string> {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  return silentService(() => vi.isFakeTimers() && vi.advanceTimersByTime(milliseconds))
 }

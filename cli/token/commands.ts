@@ -52,6 +52,6 @@ export function addTokenCommands(program: Command): void {
     .examples('mupib token show bank-12-7', 'mupib token show bank-12-7 --http http://127.0.0.1:4080 --json')
     .does(async (output, serial: string, options: { http?: string }) => {
       const { showToken } = await import('./show.ts')
-      output.result(await showToken({ dir: output.dir, ...options }, serial), historyText)
+      output.result(await showToken({ dir: output.dir, ...options }, serial, output.progress), historyText)
     })
 }

@@ -8,7 +8,7 @@ import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { decideBlock, openAccount } from '../testing/bank.ts'
 import { payWith } from '../testing/homes.ts'
-import { run } from '../testing/in-process.ts'
+import { run, silentFor } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 
 it('shows a token as redeemed only by its own bank, and believes no block that did not consume it', async () => {
@@ -40,6 +40,8 @@ it('shows a token as redeemed only by its own bank, and believes no block that d
   expect((await show('bank')).output).toMatch(/^redeemed .* by auditor [0-9a-f]{64}$/m)
   expect((await show('bank-2')).output).toMatch(/verdict +11 valid, consumed\n$/)
   expect((await show('bank', 1)).errors).toContain('did not consume bank-1-1')
+  writeRunFile(path.join(net.dir, 'bank', 'run.json'), { ...running, http: await silentFor(5_000) })
+  expect((await show('bank')).output).toMatch(/verdict +11 valid, consumed\n$/)
   for (payments of [undefined, [{}], [{ tokens: 1 }], [{ tokens: [null] }]])
     expect((await show('bank')).errors).toContain('did not consume bank-1-0')
 })

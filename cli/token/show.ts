@@ -6,7 +6,7 @@ import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { type Asked, askValidator } from '../node/status.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
 import { statOf } from '../shared/files.ts'
-import { call, ownService } from '../shared/http.ts'
+import { call, ownService, silentMs } from '../shared/http.ts'
 import { parseSerial } from '../shared/serial.ts'
 
 interface Consumed {
@@ -43,8 +43,11 @@ export interface TokenHistory extends Published {
   readonly redemption?: { readonly time: string; readonly auditor: string; readonly record: string }
 }
 
-/** Throws `usage` for an invalid serial, `not_found` for a token that was never published, `unreachable`. */
-export async function showToken(asked: Asked, serial: string): Promise<TokenHistory> {
+/**
+ * Throws `usage` for an invalid serial, `not_found` for a token that was never published, `unreachable`. `onGap` hears
+ * if the bank does not answer.
+ */
+export async function showToken(asked: Asked, serial: string, onGap?: (note: string) => void): Promise<TokenHistory> {
   const { publication, index } = parseSerial(serial)
   const { answer: token, http } = await askValidator<Published>(asked, `/tokens/${encodeURIComponent(serial)}`)
   if (!token.consumed) return token
@@ -63,7 +66,9 @@ export async function showToken(asked: Asked, serial: string): Promise<TokenHist
   if (!block || !payment || !decided)
     throw new MupibError('bad_proof', `the validator at ${http} names a block that did not consume ${serial}`)
   const { verdict, reason, use, charged } = decided
-  const redemption = asked.http === undefined ? await redemptionOf(asked.dir, token.bank, record) : undefined
+  const unknown = ({ message }: Error) => void onGap?.(`the bank did not say if the token was redeemed: ${message}`)
+  const redemption =
+    asked.http === undefined ? await redemptionOf(asked.dir, token.bank, record).catch(unknown) : undefined
   return {
     ...token,
     block: { height, digest: block.digest, time: block.time },
@@ -86,7 +91,7 @@ async function redemptionOf(dir: string, issuer: string, record: string): Promis
   const home = openBankHome(dir)
   // a block may hold tokens of several banks, and each pays only for its own
   if (home.name !== issuer) return undefined
-  const bank = ownService(identityOf(home), running.http)
+  const bank = ownService(identityOf(home), running.http, { limitMs: silentMs })
   const { redemptions } = await bank<{ redemptions: Redemption[] }>('GET', '/books')
   const entry = redemptions.find(candidate => candidate.record === record)
   return entry && { time: entry.time, auditor: entry.auditor, record }

@@ -14,7 +14,7 @@ import { writeKeyFile } from '../shared/files.ts'
 import { readRunFile } from '../shared/run-file.ts'
 import { decideBlock } from '../testing/bank.ts'
 import { payWith } from '../testing/homes.ts'
-import { run } from '../testing/in-process.ts'
+import { run, silentFor } from '../testing/in-process.ts'
 import { PartyWorld, writePartyHome } from '../testing/party-world.ts'
 import { mupib, type Result } from '../testing/programs.ts'
 
@@ -180,4 +180,6 @@ it('pay and return say how it went, also by their exit codes', async () => {
   world.address('bank', 'http://127.0.0.1:1')
   expect(await user('return', '--all')).toMatch(/^3 entry/)
   expect(failure(await run('user', 'create', '../alice', '--dir', world.net.dir))).toEqual([2, 'usage'])
+  world.address('bank', await silentFor(5_000))
+  expect(await user('balance')).toMatch(/^0 wallet/)
 })

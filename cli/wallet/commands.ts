@@ -220,10 +220,11 @@ function addReading(user: Command): void {
     .examples('mupib user balance --user alice')
     .does((output, options: UserOptions & { offline?: boolean }) =>
       withWallet(output, options, async wallet => {
+        const { silentMs } = await import('../shared/http.ts')
         const account =
           options.offline === true
             ? undefined
-            : await wallet.account().catch(error => {
+            : await wallet.account({ limitMs: silentMs }).catch(error => {
                 output.progress(`the bank did not say what the account holds: ${(error as Error).message}`)
                 return undefined
               })

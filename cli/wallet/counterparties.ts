@@ -89,9 +89,10 @@ export class Counterparties {
   }
 
   /** Calls a bank by name. An order or a return keeps its bank even if the wallet names another one since. */
-  bank<T>(name: string, method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
+  bank<T>(name: string, method: 'GET' | 'POST', path: string, body?: unknown, limits?: CallLimits): Promise<T> {
     return this.#ask(serviceNamed(this.#home.servicesFile, name, 'bank'), method, path, body, {
       replyBytesMax: replyBytes.long,
+      ...limits,
     })
   }
 

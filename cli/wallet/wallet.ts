@@ -9,6 +9,7 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { MupibError } from '../../proto/errors.ts'
 import type { PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
+import type { CallLimits } from '../shared/http.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { WalletBook } from './book.ts'
 import { Counterparties } from './counterparties.ts'
@@ -284,8 +285,8 @@ export class Wallet {
   }
 
   /** Returns the account at the bank, according to the bank. */
-  account(): Promise<Record<string, unknown>> {
-    return this.#parties.bank(this.home.own.bank, 'GET', '/account')
+  account(limits?: CallLimits): Promise<Record<string, unknown>> {
+    return this.#parties.bank(this.home.own.bank, 'GET', '/account', undefined, limits)
   }
 
   /** Returns the newest entries, newest first. */
