@@ -1,5 +1,6 @@
 // The commands `bank open|accounts|deposit|statement|books`: accounts and what moved on them.
 import { randomUUID } from 'node:crypto'
+import { underWay } from '../shared/interrupt.ts'
 import { type Column, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import type { AccountJson, StatementOfJson, StatementRowJson } from './json.ts'
@@ -66,8 +67,10 @@ function addDeposit(bank: Command): void {
       const { accountOf } = await argumentsModule()
       const account = accountOf(output.dir, user)
       const reference = options.reference ?? randomUUID()
+      const again = options.reference === undefined ? `--reference ${reference}` : 'the same reference'
+      const hint = () => `it may be booked all the same: repeat it with ${again}`
       await withBank(output, async operations => {
-        const deposited = await operations.deposit(account, amount, reference)
+        const deposited = await underWay(output, hint, () => operations.deposit(account, amount, reference))
         output.result(
           { ...deposited.account, reference },
           ({ name, balance }) => `the account of ${name} holds ${balance}`,

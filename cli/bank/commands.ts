@@ -1,6 +1,7 @@
 // The commands `bank …`. They call the running service, or do the work here if none is running.
 import { randomBytes } from 'node:crypto'
 import { limits } from '../../proto/limits.ts'
+import { underWay } from '../shared/interrupt.ts'
 import { type Output, pairs, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import { addAccountCommands } from './account-commands.ts'
@@ -55,12 +56,13 @@ function addIssue(bank: Command): void {
       // named here, because a call that is sent again has a new nonce
       const { count, order = randomBytes(16).toString('hex') } = options
       const request = { holder: accountOf(output.dir, user), count, order }
+      const hint = () => `they may be issued all the same: repeat it with --order ${order}`
       await withBank(output, async operations => {
         if (options.publish === true) {
-          const handed = await operations.issueFinal(request)
+          const handed = await underWay(output, hint, () => operations.issueFinal(request))
           output.result(handed, ({ publication }) => `${options.count} tokens in publication ${publication}, final`)
         } else {
-          const issued = await operations.issue(request)
+          const issued = await underWay(output, hint, () => operations.issue(request))
           output.result(
             issued,
             ({ publication }) => `${options.count} tokens in publication ${publication}, not published yet`,

@@ -84,7 +84,12 @@ export interface CloseOptions {
 export function closeChannel(whose: Whose, given: string | undefined, options: CloseOptions): Promise<ChannelStatus> {
   return withChannels(whose, async (channels, interrupted) => {
     const channel = await channels.named(given)
-    const status = await closed(channels, channel, options.alone, interrupted)
+    const status = await closed(channels, channel, options.alone, interrupted).catch(error => {
+      if (!interrupted.aborted) throw error
+      throw new MupibError('stopped', 'the close was interrupted, and may have been begun', {
+        hint: `mupib channel close ${channel}${options.alone ? ' --alone' : ''}`,
+      })
+    })
     if (!options.wait || status.state === 'settled') return status
     return unlessAborted(interrupted, channels.settled(channel))
   })

@@ -470,7 +470,10 @@ describe('a channel of a wallet', () => {
       return stalled
     })
     for (const alone of [true, false])
-      await expect(closeChannel(pair.whose, channel, { alone, wait: false })).rejects.toMatchObject({ code: 'stopped' })
+      await expect(closeChannel(pair.whose, channel, { alone, wait: false })).rejects.toMatchObject({
+        code: 'stopped',
+        hint: `mupib channel close ${channel}${alone ? ' --alone' : ''}`,
+      })
     await expect(pair.open()).rejects.toMatchObject({ code: 'stopped', hint: expect.stringContaining('--channel') })
     show.mockRestore()
     const once = { count: 1, rate: undefined, seconds: undefined, ahead: 1, out: undefined }

@@ -1,8 +1,16 @@
 // Interrupted work ends early. A connection that somebody else closes is not an interruption.
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { readdirSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
-import { expect, it } from 'vitest'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
+import { expect, it, onTestFinished } from 'vitest'
+import { run, silentFor, silentService } from '../testing/in-process.ts'
+import { PartyWorld } from '../testing/party-world.ts'
 import { aborted, interruptible } from './interrupt.ts'
+import { writeRunFile } from './run-file.ts'
 
 it('goes on when it writes to a connection that the other side has closed', async () => {
   const server = createServer(socket => socket.destroy()).listen(0, '127.0.0.1')
@@ -28,4 +36,40 @@ it('hears of a signal once', async () => {
     return signal.reason
   })
   expect(await working).toMatchObject({ code: 'stopped', message: 'interrupted by SIGHUP' })
+})
+
+/** Returns the directory of a network in which alice has a wallet and the bank is at this address. */
+async function networkWith(bank: () => Promise<string>): Promise<{ dir: string; http: string }> {
+  const world = await PartyWorld.start()
+  onTestFinished(() => world.close())
+  await (await world.wallet('alice', 1)).close()
+  const [{ dir }, http] = [world.net, await bank()]
+  world.address('bank', http)
+  writeRunFile(join(dir, 'bank', 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
+  return { dir, http }
+}
+
+it.each([
+  ['user withdraw --count 1 --user alice', 'SIGINT', /mupib user recover/],
+  ['bank deposit alice 5', 'SIGINT', /--reference [0-9a-f-]{36}/],
+  ['bank issue alice --count 1', 'SIGINT', /--order [0-9a-f]{32}/],
+  ['backup copy --dir bank', 1, /stopped/],
+  ['channel open --vendor SILENT --user alice', 1, /stopped/],
+])('ends `%s` at Ctrl-C while nobody answers', async (command, ending, said) => {
+  const { dir, http } = await networkWith(() => silentService(() => child.killed || child.kill('SIGINT')))
+  const before = readdirSync(dir)
+  const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
+  const args = [program, '--dir', '.', ...command.replace('SILENT', http).split(' ')]
+  const child = spawn(process.execPath, args, { cwd: dir })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const [errors] = await Promise.all([text(child.stderr), once(child, 'exit')])
+  expect(errors).toMatch(said)
+  expect([child.signalCode ?? child.exitCode, readdirSync(dir)]).toEqual([ending, before])
+})
+
+it('names a deposit that the bank may still book when the wait for it is over', async () => {
+  const { dir } = await networkWith(() => silentFor(120_000))
+  expect((await run('bank', 'deposit', 'alice', '5', '--dir', dir)).errors).toMatch(
+    /timeout.*--reference [0-9a-f-]{36}/,
+  )
 })

@@ -3,10 +3,13 @@
 import { closeSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { MupibError } from '../../proto/errors.ts'
+import { errorText } from './errors.ts'
+import type { Output } from './output.ts'
 
 /** An event of our own on `process`, beside the signals. */
 const outputLost = 'mupib:outputLost'
-const interrupts = ['SIGINT', 'SIGTERM', 'SIGHUP', outputLost] as const
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+const interrupts = [...signals, outputLost] as const
 
 /**
  * Keeps lost output (`| head`, a closed terminal) from killing the process in the middle of its work. Interruptible
@@ -41,6 +44,38 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
   } finally {
     clearInterval(alive)
     for (const name of interrupts) process.off(name, onInterrupt)
+  }
+}
+
+/**
+ * Runs work that may move money although no answer comes. If none does, or a signal ends the process, gives the hint
+ * how to go on, if there is one by then. The process still ends at once: such work survives a crash, and must not take
+ * a call that was cut off for a party's silence.
+ */
+export async function underWay<T>(output: Output, hint: () => string | undefined, work: () => Promise<T>): Promise<T> {
+  const release = (): void => {
+    for (const name of signals) process.off(name, onSignal)
+  }
+  const onSignal = (name: string): void => {
+    release()
+    const told = hint()
+    if (told)
+      process.stderr.write(errorText(new MupibError('stopped', `interrupted by ${name}`, { hint: told }), output.json))
+    process.kill(process.pid, name)
+  }
+  for (const name of signals) process.on(name, onSignal)
+  try {
+    return await work()
+  } catch (error) {
+    const told = hint()
+    if (!told || !(error instanceof MupibError) || !['timeout', 'unreachable'].includes(error.code)) throw error
+    throw new MupibError(error.code, error.message, {
+      ...error.fields,
+      hint: error.hint ? `${error.hint}; ${told}` : told,
+      cause: error,
+    })
+  } finally {
+    release()
   }
 }
 

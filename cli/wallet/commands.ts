@@ -3,6 +3,7 @@
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { exitCodeOf, exitCodes } from '../shared/errors.ts'
+import { underWay } from '../shared/interrupt.ts'
 import { type Output, pairs, short, table } from '../shared/output.ts'
 import { newFile } from '../shared/output-paths.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
@@ -25,7 +26,11 @@ const withWallet = async (
   output: Output,
   { user }: UserOptions,
   work: (wallet: Wallet) => Promise<void>,
-): Promise<void> => (await operationsModule()).withWallet(output.dir, user, work)
+): Promise<void> =>
+  (await operationsModule()).withWallet(output.dir, user, wallet => {
+    const hint = () => (wallet.book.openEntries.length > 0 ? 'mupib user recover finishes what is open' : undefined)
+    return underWay(output, hint, () => work(wallet))
+  })
 
 /** Formats an entry as JSON, with the problem that stopped it, if any. */
 async function outcomeJson({ entry, problem, isRefused }: Outcome): Promise<Record<string, unknown>> {

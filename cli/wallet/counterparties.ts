@@ -67,8 +67,8 @@ interface HeardOffer {
 }
 
 /** Returns which vendor claims to be at an address. Throws `unreachable`, `malformed`. */
-async function nameAt(url: string): Promise<string> {
-  const { name } = await call<{ name?: unknown }>(url, 'GET', '/offer')
+async function nameAt(url: string, signal: AbortSignal): Promise<string> {
+  const { name } = await call<{ name?: unknown }>(url, 'GET', '/offer', undefined, { signal })
   if (typeof name === 'string' && isName(name)) return name
   throw new MupibError('malformed', `${url} names no vendor`)
 }
@@ -157,7 +157,7 @@ export class Counterparties {
   /** Only a signed offer counts, since the wallet pays what it says. */
   async #askOffer(url: string, named: string | undefined): Promise<HeardOffer> {
     const heardAt = performance.now()
-    const signer = named ?? (await nameAt(url))
+    const signer = named ?? (await nameAt(url, this.#ending))
     const peer = { base: url, name: signer, role: 'vendor' } as const
     const offer = await this.#ask<Record<string, unknown>>(peer, 'GET', '/offer', undefined)
     const certificate = this.#checks.check(certificateBytes(String(offer.certificate)), ['vendor'], Date.now())
