@@ -1,6 +1,8 @@
 // Rules of the search alone: a history in which each holds, and what breaks it.
 import { expect, test } from 'vitest'
-import type { HistoryEvent, Run, Seen } from '../../experiments/history.ts'
+import type { BlockSeen, HistoryEvent, Run, Seen } from '../../experiments/history.ts'
+import type { ActionName } from '../../experiments/manifest.ts'
+import { noReceipt } from '../../load/shopper.ts'
 import { checkWhole } from './index.ts'
 
 type Of<Type extends Seen['type']> = Extract<Seen, { readonly type: Type }>
@@ -18,7 +20,7 @@ const record = (kind: string, height: number, more: Partial<Of<'record'>>): Of<'
 const block = { tokens: 3, pending: 0, altered: 1, gammaBefore: 0, w0: 9 }
 
 /** Returns the rules that a history breaks, of those that a part of a history can break. */
-function broken(...seen: readonly Seen[]): string[] {
+function broken(...seen: readonly (Seen | HistoryEvent)[]): string[] {
   const history = seen.map((event, place): HistoryEvent => ({ at: place, ...event }))
   const run: Run = {
     ...{ engine: 'simulated', validators: ['v1'], adversaries: [], lost: [], timeoutMs: 1_000, redialCapMs: 1_000 },
@@ -65,11 +67,217 @@ test('the bank keeps nothing before auditors have had their time', () => {
 })
 
 test('a number may be used again only if its own record was undecided when the store was lost', () => {
-  const loss: Seen = { type: 'fault', fault: 0, action: 'wipe', edge: 'begins', nodes: ['auditor'], text: '' }
+  const loss = fault('wipe', 'auditor')
   const first = (user: string, height: number): Seen => record('tokenBlock', height, { user, number: 1 })
   const again = record('tokenBlock', 3, { user: 'a', number: 1, refusal: 'number_used' })
   expect(broken(loss, first('a', 1), again)).toEqual([])
   expect(broken(first('a', 1), loss, first('b', 2), again)).toEqual([
     'no bank or auditor signs two records under one number',
   ])
+})
+
+const alice: Seen = { type: 'user', user: 'alice', key: 'a', isHonest: true }
+const payment = (more: Partial<Of<'payment'>>): Of<'payment'> => ({
+  ...{ type: 'payment', user: 'alice', vendor: 'vendor-1', payment: 'p', tokens: 1, behaviour: 'honest' },
+  ...{ outcome: 'delivered', reason: undefined, waited: false, latencyMs: 0, ...more },
+})
+const blockOfAlice = (height: number, more: Partial<BlockSeen>): Seen =>
+  record('tokenBlock', height, { user: 'a', block: { ...block, altered: 0, gammaAfter: 0, ...more } })
+const channel: Seen = {
+  ...{ type: 'channel', channel: 'c', client: 'alice', till: 'vendor-1', clientIs: 'honest', tillIs: 'honest' },
+  ...{ ahead: 1, unit: '1', paymentsMax: 9 },
+}
+const fault = (action: ActionName, node: string, text = ''): Seen => ({
+  ...{ type: 'fault', fault: 0, edge: 'begins' },
+  ...{ action, nodes: [node], text },
+})
+const rest = (node: string, pending: number, views = 0): Seen => ({ type: 'rest', node, views, ms: 1, pending })
+const healed: Seen = { type: 'phase', phase: 'healed' }
+
+/** A rule, and a history that breaks it or comes as close as it may. */
+const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | HistoryEvent)[]][] = [
+  [
+    'no token is consumed after its expiry',
+    'by a millisecond',
+    isOver => [
+      record('publication', 1, { signer: 'bank', role: 'bank', expiry: 5_000 }),
+      final(2, isOver ? 5_001 : 5_000),
+      record('tokenBlock', 2, { consumed: ['bank-1-0'] }),
+    ],
+  ],
+  ['stays below W', 'at first', isOver => [blockOfAlice(1, { tokens: isOver ? 12 : 11, pending: 3 })]],
+  [
+    'stays below W',
+    'two blocks after a charge',
+    isOver => [
+      blockOfAlice(1, { gammaAfter: 5 }),
+      blockOfAlice(2, { tokens: 8, gammaBefore: 5, gammaAfter: 5 }),
+      blockOfAlice(3, { tokens: isOver ? 4 : 3, gammaBefore: 5, gammaAfter: 5 }),
+    ],
+  ],
+  [
+    'only if its tokens are valid',
+    'forged ones',
+    isOver => [payment({ behaviour: 'forged', waited: true, outcome: isOver ? 'delivered' : 'declined' })],
+  ],
+  ['nobody is blamed', 'by a charge', isOver => [alice, blockOfAlice(1, { gammaAfter: isOver ? 1 : 0 })]],
+  [
+    'nobody is blamed',
+    'by a refusal',
+    isOver => [alice, payment({ outcome: 'declined', reason: isOver ? 'blocked' : 'too_late' })],
+  ],
+  [
+    'nobody is blamed',
+    'by its own wallet',
+    isOver => [alice, payment({ outcome: 'unsent', reason: isOver ? 'store_behind' : 'unreachable' })],
+  ],
+  [
+    'nobody is blamed',
+    'by a finding',
+    isOver => [
+      alice,
+      payment({}),
+      {
+        type: 'finding',
+        auditor: 'auditor',
+        kind: 'invalid_tokens',
+        payment: 'p',
+        faults: [isOver ? 'spent' : 'expired'],
+      },
+    ],
+  ],
+  [
+    'drops no payment',
+    'a gap',
+    isOver => [
+      channel,
+      { type: 'denied', channel: 'c', party: 'alice', by: 'vendor-1', code: isOver ? 'out_of_order' : 'stopped' },
+    ],
+  ],
+  [
+    'drops no payment',
+    'a low close',
+    isOver => [
+      channel,
+      { type: 'service', channel: 'c', made: 5, arrived: isOver ? 5 : 4, delivered: 5 },
+      {
+        type: 'channelStatus',
+        channel: 'c',
+        state: 'settled',
+        by: 'joint',
+        index: 4,
+        paid: '4',
+        returned: '5',
+        contestedAt: undefined,
+      },
+    ],
+  ],
+  [
+    'comes to its end',
+    'unless an auditor stays revoked',
+    isOver => [
+      fault('revoke', isOver ? 'vendor-1' : 'auditor'),
+      { type: 'unfinished', what: 'an order' },
+    ],
+  ],
+  [
+    'comes to its end',
+    'a payment at a till that has its store',
+    isOver => [
+      alice,
+      fault('wipe', isOver ? 'vendor-2' : 'vendor-1'),
+      healed,
+      { ...payment({ outcome: 'unknown', reason: noReceipt, latencyMs: 100_000 }), at: 100_000 },
+    ],
+  ],
+  [
+    'comes to its end',
+    'queued tokens',
+    isOver => [
+      {
+        type: 'money',
+        money: {
+          issued: 1,
+          held: isOver ? 0 : 1,
+          queued: isOver ? 1 : 0,
+          consumedUnredeemed: 0,
+          redeemed: 0,
+          takenBack: 0,
+          expiredUnspent: 0,
+          books: [],
+        },
+      },
+    ],
+  ],
+  [
+    'every record is decided as soon',
+    'after the first',
+    isOver => [
+      healed,
+      { type: 'invoke', call: 1, client: 'probe-1', record: 'r', tokens: [] },
+      final(1, 0),
+      { ...final(2, 0, ['r']), at: isOver ? 100_000 : 100 },
+    ],
+  ],
+  [
+    'has its answer once',
+    'half a second later',
+    isOver => [
+      { type: 'invoke', call: 1, client: 'probe-1', record: 'r', tokens: [] },
+      final(1, 0, ['r']),
+      { type: 'return', call: 1, result: 'ok', code: undefined, height: 1, tokens: [], at: isOver ? 502 : 501 },
+    ],
+  ],
+  ['the network is at rest', 'views', isOver => [rest('v1', 0, isOver ? 3 : 2)]],
+  [
+    'only records without a predecessor',
+    'one with it',
+    isOver => [{ type: 'flooded', record: 'r', user: 'a', number: isOver ? 1 : 2 }, rest('v1', 1)],
+  ],
+  [
+    'only records without a predecessor',
+    'one that a validator lacks',
+    isOver => [{ type: 'flooded', record: 'r', user: 'a', number: 2 }, rest('v1', 1), rest('v2', isOver ? 0 : 1)],
+  ],
+  [
+    'expensive records',
+    'a late verdict',
+    isOver => [
+      fault('flood', 'v1', 'forgeries'),
+      { type: 'verdict', auditor: 'auditor', record: 'r', latencyMs: isOver ? 2_001 : 2_000 },
+    ],
+  ],
+  [
+    'expensive records',
+    'a lost view',
+    isOver => [fault('flood', 'v1', 'forgeries'), final(1, 0), { ...final(2, 0), view: isOver ? 3 : 2 }],
+  ],
+  [
+    'a claim that proves nothing',
+    'a false one',
+    isOver => [record('channelClose', 1, { refusal: isOver ? 'bad_proof' : 'too_late' })],
+  ],
+  [
+    'starts again',
+    'with its votes',
+    isOver => [fault('wipe', isOver ? 'v2' : 'v1'), { type: 'life', node: 'v1', state: 'suspended', code: undefined }],
+  ],
+  [
+    'starts again',
+    'with its store',
+    isOver => [
+      fault('flipBit', isOver ? 'v2' : 'v1'),
+      { type: 'life', node: 'v1', state: 'refuses', code: 'store_corrupt' },
+    ],
+  ],
+  [
+    'is for one start',
+    'a permission that stays',
+    mayRejoin => [{ type: 'store', node: 'v1', height: 0, stateRoot: '', content: '', check: 'sound', mayRejoin }],
+  ],
+]
+
+test.for(edges)('%s: %s', ([words, , history]) => {
+  const breaks = (isOver: boolean): boolean => broken(...history(isOver)).some(rule => rule.includes(words))
+  expect([breaks(false), breaks(true)]).toEqual([false, true])
 })
