@@ -197,6 +197,12 @@ describe('refuses', () => {
       pem.replace('\nM', '\n'),
     ])
       expect(() => parseCertificate(text)).toThrow(expect.objectContaining(bad))
+    for (const [text, why] of [
+      [pem.replace('END', 'end'), 'stands between'],
+      [derToPem(new Uint8Array(0)), 'empty'],
+      [derToPem(new Uint8Array(100_000)), 'more than'],
+    ] as const)
+      expect(() => pemToDer(text)).toThrow(why)
   })
 })
 

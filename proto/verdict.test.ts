@@ -1,7 +1,7 @@
 // The certified leaves: each verdict has one encoding, and impossible verdicts have none.
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { toHex } from './bytes.ts'
+import { Reader, toHex, Writer } from './bytes.ts'
 import {
   arbitraryRecordVerdict,
   arbitraryTransactionVerdict,
@@ -16,9 +16,12 @@ import {
   decodeTransactionVerdict,
   encodeRecordVerdict,
   encodeTransactionVerdict,
+  readChannelStatus,
   recordLeafHash,
+  type SettledBy,
   type TokenVerdict,
   transactionLeafHash,
+  writeChannelStatus,
 } from './verdict.ts'
 
 it('transaction leaves', () => {
@@ -62,4 +65,21 @@ describe('refuses verdicts that contradict themselves', () => {
 it('the two kinds of leaf never share a hash', () => {
   const bytes = Uint8Array.of(1, 2, 3)
   expect(toHex(recordLeafHash(bytes))).not.toBe(toHex(transactionLeafHash(bytes)))
+})
+
+it('only a vendor contests a close, and only with a later payment', () => {
+  const read = (by: SettledBy, contestedAt: number) => () => {
+    const status = {
+      channel: digestOfName('c'),
+      state: 'settled',
+      index: 7,
+      paid: 7n,
+      returned: 0n,
+      windowEnd: 0,
+    } as const
+    return readChannelStatus(new Reader(writeChannelStatus(new Writer(128), { ...status, by, contestedAt }).finish()))
+  }
+  expect(read('vendor', 6)().contestedAt).toBe(6)
+  expect(read('vendor', 7)).toThrow('contested by nobody')
+  expect(read('joint', 6)).toThrow('contested by nobody')
 })

@@ -24,6 +24,7 @@ import type { Auditor } from './auditor.ts'
 import { BankExposure } from './exposure.ts'
 import { newestTransfers } from './paid-transfers.ts'
 import { booksJson, riskJson, trustFileJson, trustHistoryJson, trustJson, userRiskJson } from './reports.ts'
+import { heldMax } from './rules.ts'
 
 let world: AuditorWorld
 const opened: Auditor[] = []
@@ -497,6 +498,20 @@ it('a payment that is declined after it was held counts as refused too', async (
   world.net.ledger.release()
   expect(said((await auditor.authorization(held.digest))!)).toBe('declined invalid_tokens')
   await expect(world.buy(auditor, user, user.tokens.slice(2))).rejects.toMatchObject({ code: 'rate_limited' })
+})
+
+it('an auditor turns a payment away while too many wait, and takes it afterwards', async () => {
+  await started()
+  const auditor = await open({ trust: { w0: 1 } })
+  const user = await world.user(heldMax + 2)
+  world.net.ledger.isHolding = true
+  const waiting = await Promise.all(user.tokens.slice(1).map(token => world.buy(auditor, user, [token])))
+  expect(new Set(waiting.map(({ said }) => said))).toEqual(new Set(['pending']))
+  const last = () => world.buy(auditor, user, user.tokens.slice(0, 1))
+  await expect(last()).rejects.toThrow('too many payments of this user wait')
+  world.net.ledger.release()
+  await auditor.authorization(waiting[1]!.digest)
+  expect((await last()).said).toBe('pending')
 })
 
 it('an auditor denies no payment that it is still writing, and dates its denials', async () => {

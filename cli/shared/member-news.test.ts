@@ -92,6 +92,17 @@ describe('news of members', () => {
     expect(begun[1]! - begun[0]!).toBeGreaterThan(1_450)
   })
 
+  it('has a till believe no loss at a time that is none', async () => {
+    const auditor = await world.scriptedAuditor()
+    await world.till('kiosk')
+    const bringBack = vi.spyOn(Auditors.prototype, 'bringBack')
+    onTestFinished(() => bringBack.mockRestore())
+    const told = vi.fn(() => ({ recoveredAt: 1.5 }))
+    Object.defineProperty(auditor, 'members', { get: told })
+    await vi.waitUntil(() => told.mock.calls.length > 1, 20_000)
+    expect(bringBack).not.toHaveBeenCalled()
+  })
+
   it('has a till believe no loss that is claimed under a revoked key', async () => {
     const thief = await world.scriptedAuditor()
     const { till } = await world.till('kiosk')
@@ -195,6 +206,8 @@ describe('news of members', () => {
     const read = (toldBy: 'auditor' | 'another') => () =>
       readAuthorization(authorization, wallet.home, 'auditor', payment, toldBy)
     expect(read('another')().statement.answer).toBe('declined')
+    const elsewhere = { ...wallet.home, network: digestOfName('another network') }
+    expect(() => readAuthorization(authorization, elsewhere, 'auditor', payment, 'auditor')).toThrow('another network')
     const { fingerprint } = auditor.identity.certificate.facts
     revoke(world.net, fingerprint)
     await vi.waitFor(() => expect(world.bank.home.members.isDead(fingerprint)).toBe(true))

@@ -172,6 +172,9 @@ describe('a payment at the real auditor', () => {
     await world.till('cafe')
     const wallet = await world.wallet('alice', 3)
     await wallet.withdraw(3)
+    // a later deadline would keep the tokens from the wallet for longer than the network allows
+    for (const deadlineMs of [0, 86_400_000])
+      await expect(wallet.pay({ ...newspaper('kiosk', 3n), deadlineMs })).rejects.toMatchObject({ code: 'usage' })
     // the vendor accepts it, but has no address of the auditor
     const { entry } = await wallet.pay({ ...newspaper('kiosk', 3n), deadlineMs: 600 })
     expect(entry.state).toBe('open')

@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest'
+import { encodeBlock } from '../../proto/chain.ts'
 import { decodeFinality, encodeFinality } from '../../proto/finality.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
@@ -185,6 +186,14 @@ describe('catching up', () => {
     // the first run is short: 16 KiB
     expect(interrupted.height).toBe(103)
     provesAllUpTo(interrupted, interrupted.height)
+    // a true proof with no step to spare: this node could not prove the blocks before it
+    const { chain } = interrupted.home
+    const exhausted: Peer = async () => {
+      const { block, outcome } = chain.mustHave(1)
+      const proof = { outcome, finality: encodeFinality(chain.finality(chain.mustHave(1))!) }
+      return { type: 'range', blocks: [{ block: encodeBlock(block), records: [records.get(1)!.bytes] }], proof }
+    }
+    expect(await catchUp(await TestLedger.open(genesis), ahead, [exhausted, honest], 1)).toEqual([0])
     const restarted = await interrupted.restart()
     expect(await catchUp(restarted, ahead, [request => interrupted.answer(request), honest])).toEqual([])
     provesAllUpTo(restarted, 2_100)

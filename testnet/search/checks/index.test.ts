@@ -175,10 +175,7 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
   [
     'comes to its end',
     'unless an auditor stays revoked',
-    isOver => [
-      fault('revoke', isOver ? 'vendor-1' : 'auditor'),
-      { type: 'unfinished', what: 'an order' },
-    ],
+    isOver => [fault('revoke', isOver ? 'vendor-1' : 'auditor'), { type: 'unfinished', what: 'an order' }],
   ],
   [
     'comes to its end',
