@@ -28,13 +28,19 @@ export const longPollMsMin = 1_000
 /** The shortest pause after a service said that it is overloaded, in milliseconds. */
 const retryMsMin = 1_000
 
+// A second line of another party could pass for the command's own, such as "delivered: …".
+const oneLine = (text: unknown): string => String(text).replaceAll('\n', ' ')
+
 /** Returns the error that a service answers; undefined if it is none. */
 export function errorIn(body: unknown): MupibError | undefined {
   const error = (body as { error?: Record<string, unknown> } | null | undefined)?.error
   const code = errorCodes.find(known => known === error?.code)
   if (error === undefined || code === undefined) return undefined
   const { code: _, message, hint, ...fields } = error
-  return new MupibError(code, String(message), { ...fields, ...(typeof hint === 'string' ? { hint } : {}) })
+  return new MupibError(code, oneLine(message), {
+    ...fields,
+    ...(typeof hint === 'string' ? { hint: oneLine(hint) } : {}),
+  })
 }
 
 /** Codes by which a service admits a fault of its own. */

@@ -5,6 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { createLog } from '../../node/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { errorText } from './errors.ts'
+import { errorIn } from './http.ts'
 import { outputOf, pairs, table } from './output.ts'
 
 const item = 'tea\u001b[2J\r\n\u202egnp'
@@ -32,4 +33,9 @@ it('does so in JSON, too, which means the same afterwards', () => {
 
 it('lays out a table of any length', () => {
   expect(table(new Array(300_000).fill('x'), [{ head: 'n', cell: row => row }])).toHaveLength(600_001)
+})
+
+it('the error of another party stays on one line', () => {
+  const error = errorIn({ error: { code: 'refused', message: 'no\ndelivered: tea', hint: 'wait\npay again' } })
+  expect(errorText(error, false)).toBe('mupib: no delivered: tea [refused] (wait pay again)\n')
 })
