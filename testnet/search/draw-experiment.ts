@@ -194,7 +194,9 @@ function withExpiry(random: Random, manifest: Manifest): Manifest {
     { ...once, at: renewedAt, action: 'renew', member },
   ]
   const longer = { ...phases, faults: Math.max(phases.faults, renewedAt + 1) }
-  return { ...manifest, phases: longer, faults: [...faults, ...renewals] }
+  // a wallet believes no bank whose certificate has expired, so nobody could tell a copy that it lacks a return
+  const others = faults.filter(({ action }) => member !== 'bank' || action !== 'oldWallet')
+  return { ...manifest, phases: longer, faults: [...others, ...renewals] }
 }
 
 /** Wallets are interrupted again and again, and most second auditors are removed. */
@@ -226,7 +228,9 @@ function withPeople(random: Random, manifest: Manifest): Manifest {
   const changes = steps.map((action, at): Fault => ({ ...once, at: times[at]!, action, member }))
   // long enough to see that nobody deals with a revoked party any more
   const settle = steps.includes('revoke') ? 3_000 : phases.settle
-  return { ...manifest, phases: { ...phases, settle }, faults: [...faults, ...changes] }
+  // users wait long for a revoked vendor's receipts, and on slow links the returns that follow would outlast the run
+  const returns = member === 'vendor-1' && steps.at(-1) === 'revoke' && isSlowRun(manifest) ? 0 : load.returns
+  return { ...manifest, load: { ...load, returns }, phases: { ...phases, settle }, faults: [...faults, ...changes] }
 }
 
 /** Most members that are revoked get a new key, and some second auditors are not there from the start. */
