@@ -78,15 +78,6 @@ export const formerBugs: readonly PlantedBug[] = [
       'if (this.#timer || mempool.size === 0 || (this.#isStopped && !BUG)) return',
     ),
   ),
-  bug(
-    'empty-proposal-before-commit',
-    'a leader proposes nothing because it has not noted yet what became final',
-    change(
-      'node/replica/consensus-loop.ts',
-      "const isWaiting = records.length === 0 && effects.some(({ type }) => type === 'commit')",
-      "const isWaiting = records.length === 0 && effects.some(({ type }) => type === 'commit') && !BUG",
-    ),
-  ),
   bugInLoss(
     'rejoins-from-tip',
     'a validator that rejoins signs in views that were decided long ago',

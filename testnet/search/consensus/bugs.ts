@@ -254,4 +254,10 @@ export const consensusBugs: readonly ConsensusBug[] = [
       change('node/replica/replica.ts', 'membersChanged || isFetched', 'membersChanged || (isFetched && !BUG)'),
     ],
   },
+  {
+    name: 'empty-proposal-before-commit',
+    summary: 'a leader proposes nothing because it has not noted yet what became final',
+    patches: [change('node/replica/consensus-loop.ts', 'if (isWaiting) this', 'if (isWaiting && !BUG) this')],
+    wish: { validators: 1 },
+  },
 ]

@@ -30,6 +30,10 @@ describe('no schedule breaks a rule', () => {
     expect(await broken(seedsFrom(1, 3), { adversary })).toEqual([])
   })
 
+  test.for([1, 2, 3])('with %i validators, of which none may fail', async validators => {
+    expect(await broken(seedsFrom(54, 3), { validators: [validators] })).toEqual([])
+  })
+
   test('in which timeouts grow just after the faults, because of them', async () => {
     expect(await broken([25_508, 52_451])).toEqual([])
   })
@@ -98,6 +102,7 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'refused-proposed-again': [55, 'bug'],
   'waiting-not-reconsidered': [2549, 'I9'],
   'fetched-predecessor-missed': [5, 'bug'],
+  'empty-proposal-before-commit': [55, 'bug'],
 }
 
 describe('planted bugs are found', () => {

@@ -48,6 +48,9 @@ interface LastSigned {
   hasProposed: boolean
 }
 
+/** Far more than the records of any schedule can fill. */
+const blocksPerEventMax = 200
+
 export const viewOf = (message: Message): number => {
   if (message.type === 'vote') return message.vote.view
   return message.type === 'proposal' ? message.proposal.block.header.view : message.certificate.view
@@ -112,6 +115,7 @@ export class Validator implements End {
       stopped: failed,
     })
     this.replica = replica
+    this.#watchForSpin()
     if (this.#options.wrongFrom !== undefined) this.executeWrongly(this.#options.wrongFrom)
     this.#see({ type: 'restarts' })
     await replica.start()
@@ -289,6 +293,20 @@ export class Validator implements End {
       const { block, outcome, verdictRoot, stateRoot, historyRoot } = stored
       const own = outcomeOf(verdictRoot, stateRoot, historyRoot)
       this.#see({ type: 'finalizes', final: { block, outcome }, own })
+    }
+  }
+
+  /** Ends a turn of the consensus loop that would never end. No other check could run meanwhile. */
+  #watchForSpin(): void {
+    const { scheduler } = this.#world
+    const { executor } = this.replica!
+    const execute = executor.execute.bind(executor)
+    let [event, blocks] = [0, 0]
+    executor.execute = block => {
+      blocks = event === scheduler.events ? blocks + 1 : 1
+      event = scheduler.events
+      if (blocks > blocksPerEventMax) throw new Error('it executes block after block without a pause')
+      return execute(block)
     }
   }
 
