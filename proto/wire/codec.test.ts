@@ -48,7 +48,8 @@ const fetchRequest: fc.Arbitrary<FetchRequest> = fc.oneof(
   fc.record({ type: is('range'), fromHeight: safe, bytes: fc.integer({ min: 1, max: limits.fetchBytes }) }),
   fc.record({ type: is('heldVotes'), validator: fc.nat(limits.validators - 1) }),
 )
-const finalBlock = fc.record({ block: some, records: many })
+const recordLike = fc.uint8Array({ minLength: 129, maxLength: 131 })
+const finalBlock = fc.record({ block: some, records: fc.array(recordLike, { maxLength: 3 }) })
 const fetchResponse: fc.Arbitrary<FetchResponse> = fc.oneof(
   fc.record({ type: is('records'), records: many }),
   fc.record({ type: is('block'), block: maybe(some) }),
@@ -268,6 +269,14 @@ describe('single values', () => {
     // two messages in one frame
     expect(decoded(decodeConsensusFrame, bytesOfHex('0a0101120101'))).toEqual(malformed)
     expect(decoded(decodeConsensusFrame, new Uint8Array())).toEqual(malformed)
+  })
+
+  it('refuses a range with something shorter than any record', () => {
+    const proof = { outcome: zeroDigest, finality: Uint8Array.of(1) }
+    const blocks = [{ block: Uint8Array.of(1), records: [new Uint8Array(128)] }]
+    expect(decoded(decodeFetchResponse, encodeFetchResponse({ type: 'range', blocks, proof }))).toEqual({
+      code: 'malformed',
+    })
   })
 
   it('cuts and cleans the words of an error', () => {

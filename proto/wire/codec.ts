@@ -250,7 +250,7 @@ export function encodeFetchResponse(response: FetchResponse): Uint8Array {
 
 const responseFields = { records: 1, block: 2, certificates: 3, range: 4, heldVotes: 5 } as const
 
-/** Decodes an answer. If `asked` is given, refuses any other type unread: a range may take half a second to decode. */
+/** Decodes an answer. If `asked` is given, refuses any other type unread: a range may take 0.2 s to decode. */
 export function decodeFetchResponse(bytes: Uint8Array, asked?: FetchRequest['type']): FetchResponse {
   const field = asked && responseFields[asked]
   const rule = field ? { [field]: fetchResponseRule[field]! } : fetchResponseRule

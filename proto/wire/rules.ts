@@ -14,6 +14,8 @@ const certificateBytes = 1 + 8 + 64 + 2 + limits.validators * (2 + 64)
 const stepBytes = 8 + 3 * digestBytes + 1 + limits.merkleDepth * digestBytes
 const finalityBytes = 4 + certificateBytes + 1 + limits.finalitySteps * stepBytes
 const blockBytes = headerBytes + 4 + limits.proposalRecords * digestBytes
+/** Kind, network, signer and signature. */
+const recordBytesMin = 1 + 2 * digestBytes + 64
 const recordLeafBytes = 256
 const transactionLeafBytes = limits.clientFrameBytes
 
@@ -24,9 +26,9 @@ const some = (max: number): FieldRule => ({ type: 'bytes', min: 1, max, unit: 1,
 const digest: FieldRule = { type: 'bytes', ...digestLimit(1), presence: 'plain' }
 const optional = <T extends FieldRule>(rule: T): T => ({ ...rule, presence: 'optional' })
 const choice = <T extends FieldRule>(rule: T): T => ({ ...rule, presence: 'choice' })
-const many = (count: number, max: number): FieldRule => ({
+const many = (count: number, max: number, min = 1): FieldRule => ({
   type: 'bytes',
-  min: 1,
+  min,
   max,
   unit: 1,
   presence: { repeated: count },
@@ -49,7 +51,11 @@ export const fetchRequestRule: MessageRule = {
   5: choice(number(limits.validators - 1)),
 }
 
-const finalBlock: MessageRule = { 1: some(blockBytes), 2: many(limits.proposalRecords, limits.recordBytes) }
+// Without a least size, a range could hold a million records. Each becomes an object before any is checked.
+const finalBlock: MessageRule = {
+  1: some(blockBytes),
+  2: many(limits.proposalRecords, limits.recordBytes, recordBytesMin),
+}
 
 export const fetchResponseRule: MessageRule = {
   1: inner({ 1: many(limits.fetchRecords, limits.recordBytes) }),

@@ -41,6 +41,7 @@ function blockAfter(parent: Block | undefined, records: readonly string[]): Bloc
 const first = blockAfter(undefined, [digest('a'), digest('b')])
 const second = blockAfter(first, [])
 const third = blockAfter(second, [digest('c')])
+const record = (byte: number): Uint8Array => new Uint8Array(200).fill(byte)
 const signature = new Uint8Array(64).fill(7)
 const ballot = { kind: 'finalize', view: 3, digest: third.digest, outcome: digest('outcome 3') } as const
 const vote: Vote = { ...ballot, signer: 1, signature }
@@ -52,9 +53,9 @@ const exchanges: readonly (readonly [FetchRequest, FetchResponse])[] = [
     {
       type: 'range',
       blocks: [
-        { block: encodeBlock(first), records: [Uint8Array.of(1), Uint8Array.of(2)] },
+        { block: encodeBlock(first), records: [record(1), record(2)] },
         { block: encodeBlock(second), records: [] },
-        { block: encodeBlock(third), records: [Uint8Array.of(3)] },
+        { block: encodeBlock(third), records: [record(3)] },
       ],
       proof: { outcome: ballot.outcome, finality: encodeFinality({ steps: [], certificate }) },
     },
