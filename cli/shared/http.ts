@@ -46,6 +46,16 @@ export function errorIn(body: unknown): MupibError | undefined {
 /** Codes by which a service admits a fault of its own. */
 export const ownFaults: readonly ErrorCode[] = ['bug', 'store_corrupt', 'store_write_failed', 'disk_full']
 
+/** Says whose fault it is. Otherwise a user would read that a store is damaged or old, and take it for the wallet's. */
+function blaming(party: string, error: unknown): unknown {
+  if (!(error instanceof MupibError) || !(ownFaults.includes(error.code) || error.code.startsWith('store_')))
+    return error
+  return new MupibError(error.code, `${party} is out of order: ${error.message}`, {
+    party,
+    hint: `try again later, or tell the operator of ${party}`,
+  })
+}
+
 /**
  * Throws what a service tells its caller if a party that it has asked fails. Otherwise that party could have it report
  * a bug or a damaged store of its own.
@@ -199,7 +209,13 @@ export function signedCall<T>(
     const reply = await ask(left, service)
     // a service whose key has changed cannot read the code, and signs that
     const isUnread = service !== undefined && reply.status === 401 && !hasCode(reply.headers)
-    return readReply(isUnread ? await ask({ ...left, limitMs: endsAt - performance.now() }) : reply, url, left)
+    const read = isUnread ? await ask({ ...left, limitMs: endsAt - performance.now() }) : reply
+    try {
+      return readReply<T>(read, url, left)
+    } catch (error) {
+      const { name, role } = identity.certificate
+      throw name === peer.name && role === peer.role ? error : blaming(peer.name, error)
+    }
   })
 }
 

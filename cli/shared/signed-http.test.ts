@@ -54,6 +54,9 @@ beforeAll(async () => {
   server.get('/refuse', { config: { access: ['user'] } }, () => {
     throw new MupibError('insufficient_funds', 'there is too little', { field: 'amount' })
   })
+  server.get('/old', { config: { access: ['user', 'self'] } }, () => {
+    throw new MupibError('store_behind', 'this store is an old copy', { hint: 'restore it' })
+  })
   server.get('/busy', { config: { access: ['user'] } }, () => {
     received += 1
     throw new MupibError('rate_limited', 'come back at once', { retryAfterMs: 0 })
@@ -343,4 +346,14 @@ it('does not ask again at once, although a service says so', async () => {
   const before = received
   expect(await code(signedCall({ ...as(alice), limitMs: 900 }, peer(), 'GET', '/busy'))).toBe('rate_limited')
   expect(received - before).toBe(1)
+})
+
+it("a service's trouble with its store is put down to it, and only its operator is told what to do", async () => {
+  await expect(signedCall(as(alice), peer(), 'GET', '/old')).rejects.toMatchObject({
+    code: 'store_behind',
+    message: 'bank is out of order: this store is an old copy',
+    hint: 'try again later, or tell the operator of bank',
+    fields: { party: 'bank' },
+  })
+  await expect(ownService(bank, base)('GET', '/old')).rejects.toMatchObject({ hint: 'restore it' })
 })
