@@ -8,7 +8,7 @@ import { isoTime } from '../../proto/time.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
 import { durationMs, ratePerSecond } from '../shared/durations.ts'
 import { exitCodes } from '../shared/errors.ts'
-import { type Output, pairs, short, table } from '../shared/output.ts'
+import { type Output, pairs, printableLine, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import { channelLimits } from './limits.ts'
 import type { VendorChannelJson } from './operations.ts'
@@ -137,7 +137,7 @@ const progressText = ({ paid, served, perSecond, seconds, spent, left }: Progres
 
 function paidText(paid: Paid): string {
   const waited = paid.p50Ms === null ? '' : `; a unit came after ${paid.p50Ms} ms (p50), ${paid.p99Ms} ms (p99)`
-  const ended = paid.ended === null ? '' : `\nended: ${paid.ended}`
+  const ended = paid.ended === null ? '' : `\nended: ${printableLine(paid.ended)}`
   return `${progressText(paid)}${waited}${ended}`
 }
 

@@ -85,5 +85,7 @@ export function errorText(error: unknown, json: boolean): string {
   if (json) return `${printableJson(toJson({ error: failure.toJSON() }))}\n`
   const hint = failure.hint === undefined ? '' : ` (${failure.hint})`
   const stack = failure.code === 'bug' && failure.cause instanceof Error ? `\n${failure.cause.stack}` : ''
-  return `${printable(`mupib: ${failure.message} [${failure.code}]${hint}${stack}`)}\n`
+  // a message may quote another party, whose next line must not pass for a report of the command
+  const text = `mupib: ${failure.message} [${failure.code}]${hint}`.replaceAll('\n', '\n  ')
+  return `${printable(`${text}${stack}`)}\n`
 }

@@ -14,7 +14,9 @@ const shown = 'tea\\u{1b}[2J\\u{d}\\u{a}\\u{202e}gnp'
 it('spells out control characters in tables, pairs and errors', () => {
   expect(table([item], [{ head: 'item', cell: row => row }])).toBe(`item\n${shown}`)
   expect(pairs([['item', item]])).toBe(`item  ${shown}`)
-  expect(errorText(new MupibError('refused', item), false)).toBe(`mupib: ${shown.replace('\\u{a}', '\n')} [refused]\n`)
+  expect(errorText(new MupibError('refused', item), false)).toBe(
+    `mupib: ${shown.replace('\\u{a}', '\n  ')} [refused]\n`,
+  )
 })
 
 it('does so in JSON, too, which means the same afterwards', () => {
@@ -33,6 +35,11 @@ it('does so in JSON, too, which means the same afterwards', () => {
 
 it('lays out a table of any length', () => {
   expect(table(new Array(300_000).fill('x'), [{ head: 'n', cell: row => row }])).toHaveLength(600_001)
+})
+
+it('no further line of an error begins where a report would', () => {
+  const error = new MupibError('refused', 'it accepts: x\ndelivered: tea')
+  expect(errorText(error, false)).toBe('mupib: it accepts: x\n  delivered: tea [refused]\n')
 })
 
 it('the error of another party stays on one line', () => {

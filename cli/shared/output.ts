@@ -48,7 +48,7 @@ const escaped = (text: string, unsafe: RegExp): string =>
 export const printable = (text: string): string => escaped(text, /(?!\n)[\p{Cc}\p{Bidi_Control}]/gu)
 
 /** Does the same for text that must stay on its line. */
-const printableLine = (text: string): string => escaped(text, /[\p{Cc}\p{Bidi_Control}]/gu)
+export const printableLine = (text: string): string => escaped(text, /[\p{Cc}\p{Bidi_Control}]/gu)
 
 /** Reads a command's common options. JSON is the default if stdout is not a terminal. */
 export function outputOf(command: Command): Output {

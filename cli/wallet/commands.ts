@@ -4,7 +4,7 @@ import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { exitCodeOf, exitCodes } from '../shared/errors.ts'
 import { underWay } from '../shared/interrupt.ts'
-import { type Output, pairs, short, table } from '../shared/output.ts'
+import { type Output, pairs, printableLine, short, table } from '../shared/output.ts'
 import { newFile } from '../shared/output-paths.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import type { Entry } from './entries.ts'
@@ -128,7 +128,7 @@ function addPay(user: Command): void {
           ...(options.deadline === undefined ? {} : { deadlineMs: options.deadline * 1000 }),
         }
         const outcome = await wallet.pay(purchase)
-        output.result(await outcomeJson(outcome), () => paidText(outcome))
+        output.result(await outcomeJson(outcome), () => printableLine(paidText(outcome)))
         if (outcome.problem) process.exitCode = exitCodeOf(outcome.problem)
         else if (outcome.entry.state !== 'delivered') process.exitCode = exitCodes.refused
       }),
