@@ -32,6 +32,8 @@ export const channelLimits = {
   turnProofs: 32,
   /** How long before a channel's expiry both sides end it, so that their claims reach the ledger in time. */
   expiryMarginMs: 10_000,
+  /** Addresses of a vendor that a client tries; libp2p dials no more. */
+  addresses: 25,
   /** How long a wallet allows for the opening to be decided. */
   openWithinMs: 300_000,
   /**

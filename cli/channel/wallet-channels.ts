@@ -204,7 +204,8 @@ export class WalletChannels {
         hint: 'mupib channel show',
       })
     }
-    const multiaddrs = Array.isArray(there.multiaddrs) ? there.multiaddrs.map(String) : []
+    const named: unknown[] = Array.isArray(there.multiaddrs) ? there.multiaddrs : []
+    const multiaddrs = named.filter(isTcpAddress).slice(0, channelLimits.addresses)
     // positions in the client's file follow from it
     const chunkBytes = Number(there.chunkBytes)
     const isSize = Number.isInteger(chunkBytes) && chunkBytes >= 1 && chunkBytes <= channelLimits.contentBytes
@@ -312,6 +313,13 @@ interface VendorSays {
   readonly multiaddrs?: unknown
   readonly chunkBytes?: unknown
 }
+
+/**
+ * Nothing else from a vendor may reach libp2p. It takes quadratic time to decode a long peer id, which `/dnsaddr`
+ * could bring as well, and it would connect to any socket file.
+ */
+const isTcpAddress = (address: unknown): address is string =>
+  typeof address === 'string' && /^\/(ip[46]|dns[46]?)\/[\w.:-]{1,253}\/tcp\/\d{1,5}(\/p2p\/\w{1,64})?$/.test(address)
 
 function checkOffer(
   offered: OfferedChannels | undefined,

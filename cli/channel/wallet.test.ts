@@ -328,6 +328,20 @@ describe('a channel of a wallet', () => {
     expect(await pair.pay(1)).toMatchObject({ channel, served: 1 })
   })
 
+  it('dials only a few plain addresses of those that its vendor names', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    const shown = await pair.till.channels!.show(channel)
+    const plain = [...shown.multiaddrs, '/ip6/::1/tcp/1', '/dns4/kiosk.example/tcp/1']
+    const harmful = [`/ip4/127.0.0.1/tcp/1/p2p/1${'z'.repeat(80_000)}`, '/dnsaddr/kiosk.example', '/unix/kiosk']
+    const multiaddrs = [...harmful, ...plain, ...Array(100).fill('/ip4/127.0.0.1/tcp/1')]
+    vi.spyOn(pair.till.channels!, 'show').mockResolvedValue({ ...shown, multiaddrs })
+    const channels = await WalletChannels.open(openWalletHome(pair.dir), new AbortController().signal)
+    const listening = await channels.listening(channel).finally(() => channels.close())
+    expect(listening.multiaddrs.slice(0, plain.length)).toEqual(plain)
+    expect(listening.multiaddrs).toHaveLength(25)
+  })
+
   it('is ended by the vendor alone, with what it was paid', async () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)
