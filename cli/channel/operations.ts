@@ -103,11 +103,14 @@ async function closed(
 ): Promise<ChannelStatus> {
   const before = channels.store.certified(channel)?.status
   if (before?.state === 'settled') return before
-  // after a claim, a draft could still be opened but never be paid from. If the bank is away, an auditor may know more.
-  if (!before)
-    await channels.ask(channel).catch(error => {
-      if (['not_found', 'undecided'].includes(toMupibError(error).code)) throw notOpenYet(channel)
+  // after a claim, a draft could still be opened but never be paid from
+  if (!before) {
+    const opened = await channels.ledger.anyStatus(channel, channels.terms(channel)).catch(error => {
+      throw ['not_found', 'undecided'].includes(toMupibError(error).code) ? notOpenYet(channel) : error
     })
+    const status = await channels.learn(opened)
+    if (status.state === 'settled') return status
+  }
   const claim = await claimOf(channels, channel, alone, signal)
   if (!claim) return channels.ask(channel)
   return channels.learn(await channels.ledger.close(channel, channels.terms(channel), claim))

@@ -156,6 +156,11 @@ export class ChannelLedger {
     return this.#readOf(channel, answers![newest])
   }
 
+  /** Returns the status from the first relay that can prove one. Throws like `status`. */
+  anyStatus(channel: Digest, terms: ChannelTerms): Promise<CertifiedStatus> {
+    return this.#fromFirst(terms, (relay, signal) => this.status(channel, relay, signal))
+  }
+
   /**
    * Has a claim submitted by the first relay that does so, and resolves with the ledger's answer. If the claim was
    * already submitted, or a better one came first, resolves with the current status. If a relay is silent, asks
@@ -163,7 +168,6 @@ export class ChannelLedger {
    * one about a relay.
    */
   async close(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): Promise<CertifiedStatus> {
-    if (this.#ending.aborted) throw new MupibError('stopped', 'the call was ended')
     const body = { claim: toHex(encodeClaim(claim)) }
     const carriedBy = async (relay: Relay, signal: AbortSignal): Promise<CertifiedStatus> => {
       try {
@@ -178,7 +182,12 @@ export class ChannelLedger {
         throw error
       }
     }
-    const asks = this.relaysOf(terms).map(relay => (signal: AbortSignal) => carriedBy(relay, signal))
+    return this.#fromFirst(terms, carriedBy)
+  }
+
+  async #fromFirst<T>(terms: ChannelTerms, ask: (relay: Relay, signal: AbortSignal) => Promise<T>): Promise<T> {
+    if (this.#ending.aborted) throw new MupibError('stopped', 'the call was ended')
+    const asks = this.relaysOf(terms).map(relay => (signal: AbortSignal) => ask(relay, signal))
     try {
       return await firstAnswer(asks, windowPartMs(terms.windowMs, claimPatienceMs), this.#ending)
     } catch (error) {

@@ -16,6 +16,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { type ChannelStatus, channelStage } from '../../proto/verdict.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { MemberNews } from '../shared/member-news.ts'
+import { passingCodes } from '../shared/parts.ts'
 import { Counterparties, type OfferedChannels } from '../wallet/counterparties.ts'
 import type { WalletHome } from '../wallet/wallet.ts'
 import { draftChannel, type VendorPlace, vendorPlace } from './client.ts'
@@ -135,14 +136,17 @@ export class WalletChannels {
     try {
       return await this.goOn(channel)
     } catch (error) {
-      const { code } = toMupibError(error)
+      const { code, message, hint, fields } = toMupibError(error)
       // once the ledger has opened it, an error is only the vendor's word
       if (neverOpened.includes(code) && !this.store.certified(channel)) await this.store.drop(channel)
-      if (code === 'stopped')
-        throw new MupibError(code, 'the opening was interrupted, and the bank may hold the money', {
-          hint: `mupib channel open --channel ${channel}`,
-        })
-      throw error
+      if (!passingCodes.includes(code)) throw error
+      // the same command again would open a second channel
+      const what = code === 'stopped' ? 'the opening was interrupted' : message
+      throw new MupibError(code, `${what}, and the bank may hold the money`, {
+        ...fields,
+        hint: `${hint ? `${hint}; ` : ''}mupib channel open --channel ${channel}`,
+        cause: error,
+      })
     }
   }
 

@@ -328,6 +328,34 @@ describe('a channel of a wallet', () => {
     expect(await pair.pay(1)).toMatchObject({ channel, served: 1 })
   })
 
+  it('stays a draft that can be opened after a close that reached nobody', async () => {
+    const pair = await Pair.start()
+    vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))
+    await expect(pair.open()).rejects.toThrow('is not its signature')
+    const [{ channel }] = (await showChannels(pair.whose)) as [ClientChannelShown]
+    const asking = vi.spyOn(ChannelLedger.prototype, 'status').mockRejectedValue(new MupibError('unreachable', 'away'))
+    await expect(closeChannel(pair.whose, channel, { alone: true, wait: false })).rejects.toThrow('away')
+    asking.mockRestore()
+    await openChannel(pair.whose, { channel })
+    expect(await pair.pay(1)).toMatchObject({ served: 1, ended: null })
+  })
+
+  it('is named if the answer to its opening is lost, and is closed although its bank denies it then', async () => {
+    const pair = await Pair.start()
+    const auditor = await pair.world.auditor(100)
+    const { open, status } = ChannelLedger.prototype
+    vi.spyOn(ChannelLedger.prototype, 'open').mockImplementationOnce(async function (this: ChannelLedger, ...given) {
+      await open.apply(this, given)
+      await expect.poll(() => auditor.channels.book.show(given[0]).status).toBeDefined()
+      throw new MupibError('timeout', 'the bank does not answer')
+    })
+    await expect(pair.open()).rejects.toMatchObject({ code: 'timeout', hint: expect.stringContaining('--channel') })
+    vi.spyOn(ChannelLedger.prototype, 'status').mockImplementation(function (this: ChannelLedger, ...given) {
+      return given[1].role === 'bank' ? Promise.reject(new MupibError('not_found', 'no')) : status.apply(this, given)
+    })
+    expect(await closeChannel(pair.whose, undefined, { alone: true, wait: false })).toMatchObject({ state: 'closing' })
+  })
+
   it('dials only a few plain addresses of those that its vendor names', async () => {
     const pair = await Pair.start()
     const channel = await pair.open()
