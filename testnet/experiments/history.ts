@@ -210,10 +210,11 @@ export type Seen =
       /** Digest over verdict and transaction verdicts; undefined if the node does not have it. */
       readonly answer: string | undefined
     }
-  /** With nothing left to decide, a node went through so many views in so many milliseconds. */
+  /** With nothing left to decide, a node went through so many views in so many milliseconds, up to `view`. */
   | {
       readonly type: 'rest'
       readonly node: string
+      readonly view: number
       readonly views: number
       readonly ms: number
       readonly pending: number

@@ -136,7 +136,8 @@ async function watchRest(run: RealRun, signal: AbortSignal): Promise<void> {
   const after = await statuses()
   for (const [at, node] of honestOf(run).entries()) {
     const [from, to] = [before[at], after[at]]
-    if (from && to) recorder.see({ type: 'rest', node, views: to.view - from.view, ms, pending: to.pendingRecords })
+    if (from && to)
+      recorder.see({ type: 'rest', node, view: to.view, views: to.view - from.view, ms, pending: to.pendingRecords })
   }
 }
 

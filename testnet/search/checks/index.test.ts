@@ -20,16 +20,19 @@ const record = (kind: string, height: number, more: Partial<Of<'record'>>): Of<'
 const block = { tokens: 3, pending: 0, altered: 1, gammaBefore: 0, w0: 9 }
 
 /** Returns the rules that a history breaks, of those that a part of a history can break. */
-function broken(...seen: readonly (Seen | HistoryEvent)[]): string[] {
+function brokenIn(network: Partial<Run>, seen: readonly (Seen | HistoryEvent)[]): string[] {
   const history = seen.map((event, place): HistoryEvent => ({ at: place, ...event }))
   const run: Run = {
     ...{ engine: 'simulated', validators: ['v1'], adversaries: [], lost: [], timeoutMs: 1_000, redialCapMs: 1_000 },
     linkMs: 0,
     history,
+    ...network,
   }
   const others = ['holds', 'idle']
   return checkWhole(run).flatMap(({ rule, verdict }) => (others.includes(verdict) ? [] : [rule]))
 }
+
+const broken = (...seen: readonly (Seen | HistoryEvent)[]): string[] => brokenIn({}, seen)
 
 test('whoever alters a token is charged for it', () => {
   const charging = (gammaAfter: number): Seen => record('tokenBlock', 1, { block: { ...block, gammaAfter } })
@@ -91,8 +94,19 @@ const fault = (action: ActionName, node: string, text = ''): Seen => ({
   ...{ type: 'fault', fault: 0, edge: 'begins' },
   ...{ action, nodes: [node], text },
 })
-const rest = (node: string, pending: number, views = 0): Seen => ({ type: 'rest', node, views, ms: 1, pending })
+const rest = (node: string, pending: number, views = 0): Of<'rest'> => ({
+  ...{ type: 'rest', node, view: 5 },
+  ...{ views, ms: 1, pending },
+})
 const healed: Seen = { type: 'phase', phase: 'healed' }
+
+test('a record may stay for each view that an adversary has led since the last final block', () => {
+  // v4 leads view 3
+  const network = { validators: ['v1', 'v2', 'v3', 'v4'], adversaries: ['v4'] }
+  const breaks = (finalView: number, pending: number): boolean =>
+    brokenIn(network, [final(finalView, 0), rest('v1', pending), rest('v2', 0)]).some(rule => rule.includes('pending'))
+  expect([breaks(2, 1), breaks(2, 2), breaks(3, 1)]).toEqual([false, true, true])
+})
 
 /** A rule, and a history that breaks it or comes as close as it may. */
 const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | HistoryEvent)[]][] = [

@@ -1,6 +1,7 @@
 // Rules of progress: nothing stays open, nobody waits for long, and in the end all are at rest.
 import { waitMsMax } from '../../../cli/auditor/intake.ts'
 import { pauses } from '../../../cli/vendor/retries.ts'
+import { leaderOf } from '../../../proto/chain.ts'
 import { recoveryOf } from '../../experiments/checkers/healing.ts'
 import {
   brief,
@@ -146,16 +147,29 @@ function orphansIn(run: Run): number {
   ).length
 }
 
+/**
+ * Counts the views that adversaries have led since the last final block. Each may have brought a record of its own,
+ * which stays until a later view is final (P7).
+ */
+function undecidedOfAdversaries(run: Run, upTo: number): number {
+  let count = 0
+  for (let view = (firstFinals(run).at(-1)?.view ?? 0) + 1; view <= upTo; view++)
+    if (run.adversaries.includes(run.validators[leaderOf(view, run.validators.length)]!)) count++
+  return count
+}
+
 /** I12: at rest, all validators hold the same pending records, and only such as cannot be decided. */
 const onlyOrphansWait: Checker = run => {
   const inquiry = new Inquiry('I12', 'at rest only records without a predecessor are pending, and at every validator')
   const orphans = orphansIn(run)
   const rests = [...eventsOf(run, 'rest')]
   const most = Math.max(...rests.map(({ pending }) => pending))
+  const proposed = undecidedOfAdversaries(run, Math.max(...rests.map(({ view }) => view)))
   for (const { node, pending } of rests) {
     inquiry.checked += 1
-    if (pending > orphans) inquiry.broken(`${node} holds ${pending} records, where ${orphans} lack a predecessor`)
-    else if (pending < most) inquiry.broken(`${node} holds ${pending} records, and another ${most}`)
+    if (pending > orphans + proposed)
+      inquiry.broken(`${node} holds ${pending} records, where ${orphans} lack a predecessor`)
+    else if (pending + proposed < most) inquiry.broken(`${node} holds ${pending} records, and another ${most}`)
   }
   return inquiry.finding()
 }
