@@ -3,6 +3,7 @@
 // their limits.
 import type { MessageStream, SecuredConnection, StreamMuxerFactory } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'
+import { limitNegotiation } from './negotiation.ts'
 import { TimeShares } from './time-shares.ts'
 
 /** What a connection of Noise 17 and a muxer of yamux 8 have beyond libp2p's interfaces. */
@@ -13,6 +14,7 @@ interface Decrypting {
 interface Framing {
   handleFrame(frame: { readonly header: { readonly flag: number } }): void
   send(frame: unknown): boolean
+  _newStream(...given: unknown[]): MessageStream
 }
 
 /** The flag of pings and new streams. */
@@ -49,6 +51,13 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
     handleFrame(frame)
   }
 
+  const newStream = muxer._newStream.bind(muxer)
+  muxer._newStream = (...given) => {
+    const stream = newStream(...given)
+    limitNegotiation(stream, networkLimits.streamReadBytes)
+    return stream
+  }
+
   const send = muxer.send.bind(muxer)
   muxer.send = frame => {
     unsent = connection.writableNeedsDrain ? unsent + 1 : 0
@@ -65,7 +74,9 @@ export class MuxerGuard {
   readonly #peers = new WeakMap<MessageStream, string>()
 
   /** Notes whose a connection is; a muxer is not told. */
-  secured({ connection, remotePeer }: SecuredConnection): void {
+  secured({ connection, remotePeer, streamMuxer }: SecuredConnection): void {
+    // Our own hosts name the muxer in the handshake.
+    if (!streamMuxer) limitNegotiation(connection, networkLimits.negotiationHeldBytes)
     this.#peers.set(connection, remotePeer.toString())
   }
 

@@ -5,7 +5,7 @@ import '../with-resolvers.ts'
 import { noise } from '@chainsafe/libp2p-noise'
 import { yamux } from '@chainsafe/libp2p-yamux'
 import { privateKeyFromRaw, publicKeyFromRaw } from '@libp2p/crypto/keys'
-import type { Connection, Libp2p, PeerId, PrivateKey, Stream } from '@libp2p/interface'
+import type { Connection, Libp2p, MessageStream, PeerId, PrivateKey, Stream } from '@libp2p/interface'
 import { peerIdFromPublicKey as libp2pPeerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
@@ -16,6 +16,7 @@ import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { MuxerGuard } from './guarded-muxer.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
+import { limitNegotiation } from './negotiation.ts'
 import { noiseCrypto } from './noise-crypto.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
 
@@ -105,6 +106,12 @@ export function publicKeyFromPeerId(peerId: string): Uint8Array | undefined {
   }
 }
 
+/** The gater is the only one who sees a connection before libp2p reads from it. */
+function allowWithLimit(connection: MessageStream): false {
+  limitNegotiation(connection, networkLimits.negotiationHeldBytes)
+  return false
+}
+
 function createNode(
   options: HostOptions,
   privateKey: PrivateKey,
@@ -164,6 +171,8 @@ function createNode(
     connectionMonitor: { enabled: false },
     connectionGater: {
       denyDialPeer: isRefused,
+      denyInboundConnection: allowWithLimit,
+      denyOutboundConnection: (_peerId, connection) => allowWithLimit(connection),
       denyInboundEncryptedConnection: isRefused,
       denyInboundUpgradedConnection: isRefused,
       denyOutboundEncryptedConnection: isRefused,

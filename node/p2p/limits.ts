@@ -21,6 +21,10 @@ export const networkLimits = {
   upgradeTimeoutMs: 10_000,
   /** Time to negotiate the protocol of one stream. */
   negotiationTimeoutMs: 10_000,
+  /** Messages of a peer in one negotiation: a greeting, and one for each version of gossipsub, which has most. */
+  negotiationMessages: 4,
+  /** Bytes that may follow them on a connection, before it has agreed on Noise or on yamux. */
+  negotiationHeldBytes: 4 * KiB,
   /** Time for a graceful close, after which the connection is cut. */
   closeTimeoutMs: 500,
   /** Silence on a socket, including unanswered pings, after which it counts as dead. */
