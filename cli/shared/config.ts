@@ -22,6 +22,10 @@ export class FieldReader {
     throw new MupibError(this.#code, `${this.#where}: ${name} must be ${wanted}`, { field: name })
   }
 
+  names(): string[] {
+    return Object.keys(this.#fields)
+  }
+
   has(name: string): boolean {
     return this.#fields[name] !== undefined
   }
@@ -88,7 +92,7 @@ export class FieldReader {
 
   /** Refuses fields that nobody has read. Call it last. */
   end(): void {
-    const unknown = Object.keys(this.#fields).find(name => !this.#seen.has(name))
+    const unknown = this.names().find(name => !this.#seen.has(name))
     if (unknown !== undefined)
       throw new MupibError(this.#code, `${this.#where}: no field ${unknown} is known here`, { field: unknown })
   }

@@ -166,7 +166,8 @@ export class Counterparties {
     if (bytesEqual(facts.publicKey, this.#home.key.publicKey))
       throw new MupibError('bad_certificate', `${name} has the key of this wallet`)
     const auditors = Array.isArray(offer.auditors) ? offer.auditors.map(String) : []
-    const prices = new Map(Object.entries(offer.prices ?? {}).map(([item, price]) => [item, String(price)]))
+    const listed = new FieldReader(offer.prices ?? {}, "the vendor's prices", 'malformed')
+    const prices = new Map(listed.names().map(item => [item, String(listed.raw(item))]))
     const channels = readOfferedChannels(offer.channels)
     const vendor = { name, url, publicKey: facts.publicKey, bank: String(offer.bank), auditors, prices, channels }
     const heard = { vendor, certificate: certificate.der, heardAt }

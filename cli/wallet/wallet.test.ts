@@ -552,17 +552,15 @@ describe('a payment that nobody answers', () => {
     const server = createServer({ identity: vendor, checks: new CertificateChecks(vendor.roots) })
     const certificate = certificateToText(vendor.certificate)
     const anyone = { config: { access: 'anyone' } } as const
-    server.get('/offer', anyone, async () => ({
-      name: 'liar',
-      certificate,
-      bank: 'bank',
-      auditors: ['auditor'],
-      prices: {},
-    }))
+    const offer = { name: 'liar', certificate, bank: 'bank', auditors: ['auditor'], prices: 'a text' as unknown }
+    server.get('/offer', anyone, async () => offer)
     server.post('/payments', { config: { access: ['user'] } }, async () =>
       reply(wallet.book.openEntries.map(entry => ('digest' in entry ? entry.digest : '')).at(-1)!),
     )
     await world.serve('liar', server)
+    // a text would count as one price for each character
+    await expect(wallet.pay(newspaper('liar'))).rejects.toMatchObject({ code: 'malformed' })
+    offer.prices = {}
     const receipt = (payload: string, item: string, key = vendor.key) => {
       const signer = vendor.certificate.facts.fingerprint
       const heading = { network: vendor.network, signer, payload, time: Date.now() }
