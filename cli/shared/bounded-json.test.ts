@@ -17,6 +17,12 @@ it('refuses many values, and deep ones', () => {
   expect(() => parse(`${'['.repeat(33)}${']'.repeat(33)}`)).toThrow(tooLarge)
 })
 
+it('refuses a long field name, but no long value', () => {
+  const [longest, longer] = ['a'.repeat(8_192), 'a'.repeat(8_193)]
+  expect(parse(JSON.stringify({ first: longer, [longest]: 0 }))).toEqual({ first: longer, [longest]: 0 })
+  expect(() => parse(`{"${longer}" \n:0}`)).toThrow(tooLarge)
+})
+
 it('is not misled by what strings hold', () => {
   const item = `\\"${'[,'.repeat(200)}\\`
   expect(parse(JSON.stringify({ item }))).toEqual({ item })

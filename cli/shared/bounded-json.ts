@@ -5,7 +5,13 @@ import { MupibError } from '../../proto/errors.ts'
 /** Several times as deep as any of our documents; code that walks one may recurse. */
 const depthMax = 32
 
-const [quote, backslash, comma, openList, closeList, openObject, closeObject] = Buffer.from('"\\,[]{}')
+/**
+ * V8 hashes a string of more than 16,383 characters by its length alone, so the time for field names of that size grows
+ * with the square of their number.
+ */
+const nameBytesMax = 8 * 1024
+
+const [quote, backslash, comma, colon, openList, closeList, openObject, closeObject] = Buffer.from('"\\,:[]{}')
 
 /** Returns the position of the quote that ends a string, or the length if none does. */
 function endOfString(bytes: Uint8Array, opening: number): number {
@@ -21,17 +27,22 @@ function hidesMethod(value: unknown): boolean {
 }
 
 /**
- * Parses UTF-8 with at most this many elements and fields in all. Throws `too_large` for more, or for deep nesting,
- * `bad_input` for a field named `toString`, and SyntaxError.
+ * Parses UTF-8 with at most this many elements and fields in all. Throws `too_large` for more, for deep nesting or
+ * a long field name, `bad_input` for a field named `toString`, and SyntaxError.
  */
 export function parseBounded(bytes: Uint8Array, valuesMax: number): unknown {
   let values = 0
   let depth = 0
+  let stringBytes = 0
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at]
     const opens = byte === openList || byte === openObject
-    if (byte === quote) at = endOfString(bytes, at)
-    else if (byte === closeList || byte === closeObject) depth -= 1
+    if (byte === quote) {
+      stringBytes = endOfString(bytes, at) - at - 1
+      at += stringBytes + 1
+    } else if (byte === closeList || byte === closeObject) depth -= 1
+    else if (byte === colon && stringBytes > nameBytesMax)
+      throw new MupibError('too_large', `JSON with a field name of more than ${nameBytesMax} bytes`)
     if (opens && ++depth > depthMax) throw new MupibError('too_large', `JSON nested more than ${depthMax} deep`)
     if ((opens || byte === comma) && ++values > valuesMax)
       throw new MupibError('too_large', `JSON with more than ${valuesMax} values`)
