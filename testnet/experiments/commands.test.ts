@@ -104,6 +104,7 @@ describe('simulated', () => {
     const run = await experiment('run', file, '--seed', '7', '--out', once())
     const report = JSON.parse(run.output) as ExperimentReport
     expect([run.exitCode, report.outcome, report.reasons]).toEqual([0, 'pass', []])
+    expect(run.errors).toContain('the same seed runs again')
     expect(report.command).toBe(`mupib experiment run ${file} --simulated --seed 7`)
     expect(fs.readdirSync(once()).toSorted()).toEqual(['history.jsonl', 'manifest.yaml', 'report.html', 'report.json'])
     expect(readOnce()).toEqual(report)

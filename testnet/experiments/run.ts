@@ -31,8 +31,9 @@ export async function runTrial(trial: Trial, { isRepeated, ...options }: RunTria
   const engine = await engines[trial.engine]()
   const own = { ...options, seed: trial.seed, adversaryCode: code }
   const run = await engine(manifest, own)
-  const again =
-    isRepeated && trial.engine === 'simulated' ? await engine(manifest, { ...own, progress: () => {} }) : undefined
+  const runsAgain = isRepeated && trial.engine === 'simulated'
+  if (runsAgain) options.progress('the same seed runs again, to compare the traces')
+  const again = runsAgain ? await engine(manifest, { ...own, progress: () => {} }) : undefined
   const report = buildReport(manifest, { ...run, repeatedTraceHash: again?.traceHash }, trial.command)
   // what lies beside the report is named as it lies there
   const text = Object.keys(code).length === 0 ? trial.text : formatManifest(manifest)
