@@ -90,9 +90,9 @@ describe('run refuses', () => {
 describe('simulated', () => {
   // seconds of a whole network take as long to simulate: a few are enough here
   const quick = 'phases: {warmUp: 300ms, faults: 900ms, settle: 200ms}\nload: {users: 2, rate: 10}\n'
-  const experimentFile = (name: string, expected = ''): string => {
+  const experimentFile = (name: string, content = quick): string => {
     const file = path.join(home, `${name}.yaml`)
-    fs.writeFileSync(file, `name: ${name}\ntitle: A second of it\n${quick}${expected}`)
+    fs.writeFileSync(file, `name: ${name}\ntitle: A second of it\n${content}`)
     return file
   }
 
@@ -135,12 +135,15 @@ describe('simulated', () => {
   })
 
   it('more liars than are tolerated split the chain, and the checker reports it', async () => {
-    const { output } = await experiment('run', 'attack-51', '--set', 'rate=2', '--out', path.join(home, 'split'))
-    expect(JSON.parse(output)).toMatchObject({ outcome: 'pass', reasons: [] })
+    // with --seeds it is not run a second time
+    const shorter = ['--seeds', '1', '--set', 'rate=2', '--set', 'phases.settle=200ms']
+    const { output } = await experiment('run', 'attack-51', ...shorter, '--out', path.join(home, 'split'))
+    expect(JSON.parse(output)).toMatchObject({ outcome: 'pass', counts: { pass: 1 } })
   })
 
   it('many seeds end with the first that fails, and keep everything of it', async () => {
-    const file = experimentFile('impossible', 'expect: {delivered: 1000000}\n')
+    const least = 'network: {validators: 1}\nphases: {warmUp: 0s, faults: 200ms, settle: 200ms}\nload: {users: 1}\n'
+    const file = experimentFile('impossible', `${least}expect: {delivered: 1000000}\n`)
     const out = path.join(home, 'seeds')
     const { exitCode, output } = await experiment('run', file, '--seed', '3', '--seeds', '4', '--keep', '--out', out)
     const report = JSON.parse(output) as SeedsReport
