@@ -31,6 +31,36 @@ it('closes the oldest connection for one too many, but none that is protected', 
   expect(isClosed()).toEqual([true, true, true, true, false, false, false])
 })
 
+/** Sends one packet to a server that never answers. Returns how many requests Node parsed and how many it passed on. */
+async function parsedOf(packet: string): Promise<[parsed: number, handled: number]> {
+  let [parsed, handled] = [0, 0]
+  class Counted extends http.IncomingMessage {
+    readonly number = ++parsed
+  }
+  const server = http.createServer({ IncomingMessage: Counted }, () => handled++)
+  boundConnections(server)
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  stopAfter(() => void server.close().closeAllConnections())
+  const socket = net.connect((server.address() as net.AddressInfo).port, '127.0.0.1').on('error', () => {})
+  socket.resume().write(packet)
+  await until(() => socket.destroyed, 5_000)
+  return [parsed, handled]
+}
+
+it.each([
+  ['pipelined requests', 'GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(100), [2, 1]],
+  ['those without a host', 'GET / HTTP/1.1\r\n\r\n'.repeat(100), [2, 0]],
+  ['a body in chunks', 'POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n1\r\na\r\n', [1, 0]],
+  ['an unknown expectation', 'GET / HTTP/1.1\r\nhost: a\r\nexpect: more\r\n\r\n', [1, 0]],
+  [
+    'the second, but not at a request that waits to send its body, as curl does',
+    'POST / HTTP/1.1\r\nhost: a\r\nexpect: 100-Continue\r\n\r\n'.repeat(3),
+    [2, 1],
+  ],
+])('stops reading at %s', async (_, packet, counts) => {
+  expect(await parsedOf(packet)).toEqual(counts)
+})
+
 it('writes an IPv6 address in brackets, as a URL needs it', async () => {
   // not every machine has IPv6
   const server = { listen: async () => {}, server: { address: () => ({ port: 4100 }) } } as unknown as FastifyInstance

@@ -1,5 +1,5 @@
 // Shared by all HTTP servers: they listen in the same way, cut off slow senders, and limit the number of connections.
-import type { Server } from 'node:http'
+import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
@@ -61,17 +61,40 @@ function discardSlowly(server: Server): void {
   )
 }
 
+/** What Node's server adds to a socket. */
+interface Parsed {
+  readonly parser: { onIncoming(request: IncomingMessage, keepAlive: boolean): number }
+  /** The response that is under way. */
+  readonly _httpMessage?: object | null
+}
+
+/** Makes Node's parser stop with an error; the caller gets status 400, and the connection is closed. */
+const stopParsing = -1
+
+/**
+ * Ends a connection at a request that no client of ours makes, and whose cost no limit of ours would see. Destroying
+ * the socket is not enough: Node would go on with the rest of what it has read, which can be thousands of requests.
+ */
+function takePlainRequests(socket: Socket & Parsed): void {
+  const { parser } = socket
+  const { onIncoming } = parser
+  parser.onIncoming = (request, keepAlive) => {
+    // Node queues the response to a pipelined request, and never closes it if the caller hangs up.
+    if (socket._httpMessage) socket.destroy()
+    // Each chunk takes a buffer of its own, even for one byte. Other expectations Node would answer by itself.
+    const { 'transfer-encoding': encoding, expect = '100-continue' } = request.headers
+    if (socket.destroyed || encoding !== undefined || expect.toLowerCase() !== '100-continue') return stopParsing
+    return onIncoming(request, keepAlive)
+  }
+}
+
 /**
  * Limits the connections of a server. When there are too many, closes the one that has been idle or unproven longest.
  * The returned function protects a connection from that, until the function that it returns is called.
  */
 export function boundConnections(server: Server, most = connectionsMax): (socket: Socket) => () => void {
   discardSlowly(server)
-  // No client of ours pipelines. Node queues such responses without a socket, and never closes them if the caller
-  // hangs up, so whatever was reserved for them would stay so.
-  server.prependListener('request', (request, response) => {
-    if (!response.socket) request.socket.destroy()
-  })
+  server.on('connection', takePlainRequests)
   const unprotected = new Set<Socket>()
   let open = 0
   server.on('connection', (socket: Socket) => {
