@@ -28,8 +28,16 @@ export const longPollMsMin = 1_000
 /** The shortest pause after a service said that it is overloaded, in milliseconds. */
 const retryMsMin = 1_000
 
-// A second line of another party could pass for the command's own, such as "delivered: …".
-const oneLine = (text: unknown): string => String(text).replaceAll('\n', ' ')
+/** Characters of another party's message, of its hint, and of its other fields as JSON. They end up in logs and tables. */
+const errorCharsMax = 2_048
+
+/** A second line of another party could pass for the command's own, such as "delivered: …". */
+function oneLine(value: unknown): string {
+  const text = String(value)
+  // a slice alone would keep the whole text in memory
+  const kept = text.length > errorCharsMax ? `${[...text.slice(0, errorCharsMax)].join('')}…` : text
+  return kept.replaceAll('\n', ' ')
+}
 
 /** Returns the error that a service answers; undefined if it is none. */
 export function errorIn(body: unknown): MupibError | undefined {
@@ -38,7 +46,7 @@ export function errorIn(body: unknown): MupibError | undefined {
   if (error === undefined || code === undefined) return undefined
   const { code: _, message, hint, ...fields } = error
   return new MupibError(code, oneLine(message), {
-    ...fields,
+    ...(JSON.stringify(fields).length > errorCharsMax ? {} : fields),
     ...(typeof hint === 'string' ? { hint: oneLine(hint) } : {}),
   })
 }

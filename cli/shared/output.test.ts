@@ -42,6 +42,14 @@ it('no further line of an error begins where a report would', () => {
   expect(errorText(error, false)).toBe('mupib: it accepts: x\n  delivered: tea [refused]\n')
 })
 
+it('the error of another party is cut short', () => {
+  const long = 'x'.repeat(100_000)
+  const cut = `${'x'.repeat(2_048)}…`
+  const shown = (error: object) => errorIn({ error: { code: 'refused', ...error } })?.toJSON()
+  expect(shown({ message: long, hint: long, more: [long] })).toEqual({ code: 'refused', message: cut, hint: cut })
+  expect(shown({ message: 'no', field: 'item' })).toEqual({ code: 'refused', message: 'no', field: 'item' })
+})
+
 it('the error of another party stays on one line', () => {
   const error = errorIn({ error: { code: 'refused', message: 'no\ndelivered: tea', hint: 'wait\npay again' } })
   expect(errorText(error, false)).toBe('mupib: no delivered: tea [refused] (wait pay again)\n')
