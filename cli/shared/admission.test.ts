@@ -1,6 +1,6 @@
 // Which requests a service accepts, seen from outside: it refuses before it reads a body, and a greedy caller delays
 // only itself.
-import { type ClientRequest, request as httpRequest } from 'node:http'
+import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
@@ -37,6 +37,7 @@ beforeEach(async () => {
   server.post('/notes', { config: ofUsers }, request => request.body)
   server.get('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, () => ({}))
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
+  server.get('/statement', { config: ofUsers }, () => ({ text: 'x'.repeat(17 * 1024 * 1024) }))
   server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
   server.get('/history', { config: { ...ofUsers, isScan: true } }, () => new Promise(end => scans.push(end)))
   server.get('/books', { config: { isScan: true } }, () => new Promise(end => scans.push(end)))
@@ -172,6 +173,20 @@ describe('a service', () => {
     socket.write(`GET /news HTTP/1.1\r\n${lines.join('')}\r\n`.repeat(1_100))
     await until(() => socket.destroyed)
     expect(await ask(bob, 'POST', '/notes', {}, 20_000)).toEqual({})
+  })
+
+  it('keeps only so many long replies for a caller that does not read', async () => {
+    const begin = (by: Identity) =>
+      new Promise<IncomingMessage>((resolve, reject) => {
+        const { headers } = signRequest(by, bank, { method: 'GET', path: '/statement', body: new Uint8Array() })
+        httpRequest(new URL('/statement', bank.base), { headers, agent: false }, resolve).on('error', reject).end()
+      })
+    const unread = await begin(mallory)
+    await expect(begin(mallory)).rejects.toMatchObject({ code: 'ECONNRESET' })
+    expect(await ask(mallory, 'POST', '/notes', {}, 20_000)).toEqual({})
+    await (await begin(bob)).toArray()
+    await unread.toArray()
+    await (await begin(mallory)).toArray()
   })
 
   it('keeps no more bodies of one caller than it leaves room for', async () => {

@@ -46,6 +46,9 @@ const capacity = {
   bodyBytes: 32 * 1024 * 1024,
 } as const
 
+/** Bytes of long replies that one caller may leave unread, and from what size on a reply counts as long. */
+const unreadBytes = { most: 16 * 1024 * 1024, least: 16 * 1024 } as const
+
 /**
  * Returns the basic cost of a request: checking it, signing the reply, and reading its body. An unknown certificate
  * costs more to refuse.
@@ -67,6 +70,8 @@ const tooMuch = (what: string): MupibError =>
 
 const hungUp = (): MupibError => new MupibError('stopped', 'the caller hung up')
 
+const nameOf = ({ caller, ip }: FastifyRequest): string => caller?.facts.fingerprint ?? `address ${ip}`
+
 export class Admission {
   readonly #identity: Identity
   readonly #checks: CertificateChecks
@@ -74,6 +79,7 @@ export class Admission {
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
   readonly #openRequests = new Shares(capacity.openRequests)
   readonly #bodyBytes = new Shares(capacity.bodyBytes)
+  readonly #unread = new Map<string, number>()
   readonly #scanClock = new SharedClock()
   readonly #copies = new TurnOfEach<string>()
   readonly #refusals = new Refusals()
@@ -139,7 +145,7 @@ export class Admission {
 
   /** Runs a scan after the caller's earlier ones. One that nobody waits for any more is left out. */
   #scan<T>(request: FastifyRequest, run: () => Promise<T>): Promise<T> {
-    const name = request.caller?.facts.fingerprint ?? `address ${request.ip}`
+    const name = nameOf(request)
     return this.#scans.run(name, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
       await this.#turn(name, 0, request)
@@ -149,6 +155,23 @@ export class Admission {
       } finally {
         this.#work.charge(name, ((this.#scanClock.change(-1) - begun) * capacity.work) / 1_000)
       }
+    })
+  }
+
+  /**
+   * Counts a reply until it is sent. If its caller has too much unread already, the reply is lost instead: a refusal
+   * would say that nothing has changed.
+   */
+  sending(request: FastifyRequest, { raw }: FastifyReply, bytes: number): void {
+    if (bytes < unreadBytes.least || request.raw.socket.destroyed) return
+    const name = nameOf(request)
+    const unread = this.#unread.get(name) ?? 0
+    if (unread >= unreadBytes.most) return void request.raw.socket.destroy()
+    this.#unread.set(name, unread + bytes)
+    raw.once('close', () => {
+      const left = this.#unread.get(name)! - bytes
+      if (left === 0) this.#unread.delete(name)
+      else this.#unread.set(name, left)
     })
   }
 

@@ -115,8 +115,10 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
       })
   })
   server.addHook('onSend', async (request, reply, payload) => {
+    const text = typeof payload === 'string' ? payload : ''
+    admission.sending(request, reply, text.length)
     if (request.signed === undefined) return payload
-    const body = Buffer.from(typeof payload === 'string' ? payload : '')
+    const body = Buffer.from(text)
     reply.headers(signReply(identity, request.signed, request.caller, reply.statusCode, body))
     return payload
   })
