@@ -4,6 +4,7 @@ import type { MessageStream } from '@libp2p/interface'
 import { describe, expect, it, vi } from 'vitest'
 import { createTestHost, until, validators } from '../testing/p2p.ts'
 import type { Host } from './host.ts'
+import { networkLimits } from './limits.ts'
 
 interface Layers {
   readonly maConn: { readonly socket: Socket }
@@ -11,6 +12,11 @@ interface Layers {
     readonly maConn: MessageStream
     send(frame: Uint8Array): void
     handleStreamMessage(): void
+    abort(error: Error): void
+    readonly streams: readonly {
+      readonly protocol: string
+      readonly readBuffer: Iterable<Uint8Array> & { readonly byteLength: number }
+    }[]
   }
 }
 
@@ -26,8 +32,11 @@ async function connect() {
   const ours = layersOf(attacker, victim)
   ours.maConn.socket.pause()
   const isCut = (): boolean => !victim.isConnected(attacker.peerId)
-  return { send: (bytes: Uint8Array) => ours.muxer.maConn.send(bytes), theirs: layersOf(victim, attacker), isCut }
+  const send = (bytes: Uint8Array): boolean => ours.muxer.maConn.send(bytes)
+  return { send, socket: ours.maConn.socket, victim, theirs: layersOf(victim, attacker), isCut }
 }
+
+const [syn, reset] = [1, 8]
 
 function header(type: number, flag: number, stream: number, length: number): Buffer {
   const bytes = Buffer.from([0, type, 0, flag, ...Array(8).fill(0)])
@@ -51,9 +60,17 @@ describe('a connection', () => {
     const { theirs, isCut } = await connect()
     // stands for the megabytes that the kernel takes first
     vi.spyOn(theirs.maConn.socket, 'write').mockReturnValue(false)
-    expect(() => {
-      for (let frame = 0; frame < frames; frame++) theirs.muxer.send(new Uint8Array(bytes))
-    }).toThrow()
+    for (let frame = 0; frame < frames; frame++) theirs.muxer.send(new Uint8Array(bytes))
+    await until(isCut)
+  })
+
+  it('ends without an uncaught error if that happens while yamux resets its streams', async () => {
+    const { send, theirs, isCut } = await connect()
+    send(Buffer.concat(Array.from({ length: 20 }, (_, at) => header(1, syn, 101 + 2 * at, 0))))
+    await until(() => theirs.muxer.streams.length === 20)
+    vi.spyOn(theirs.maConn.socket, 'write').mockReturnValue(false)
+    for (let frame = 0; frame < networkLimits.unsentFrames - 10; frame++) theirs.muxer.send(new Uint8Array(12))
+    expect(() => theirs.muxer.abort(new Error('a bad frame'))).not.toThrow()
     await until(isCut)
   })
 
@@ -61,7 +78,6 @@ describe('a connection', () => {
     const { send, theirs, isCut } = await connect()
     let opened = 0
     theirs.muxer.addEventListener('stream', () => opened++)
-    const [syn, reset] = [1, 8]
     send(Buffer.concat(Array.from({ length: 5_000 }, (_, at) => header(1, syn | reset, 101 + 2 * at, 0))))
     await until(isCut)
     expect(opened).toBeLessThan(5_000)

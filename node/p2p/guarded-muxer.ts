@@ -17,6 +17,7 @@ interface Framing {
   _newStream(...given: unknown[]): MessageStream
 }
 
+
 /** The flag of pings and new streams. */
 const syn = 1
 
@@ -63,7 +64,13 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
     unsent = connection.writableNeedsDrain ? unsent + 1 : 0
     if (unsent > networkLimits.unsentFrames || connection.writeBufferLength > networkLimits.unsentBytes)
       connection.abort(new Error('the peer asks without reading'))
-    return send(frame)
+    try {
+      return send(frame)
+    } catch {
+      // The connection has ended, and its streams end with it. yamux also sends from listeners and microtasks, where
+      // an error would end the process.
+      return false
+    }
   }
 }
 
