@@ -74,6 +74,22 @@ describe('a connection', () => {
     await until(isCut)
   })
 
+  it('keeps the bytes that wait in a stream in few buffers of their own size', async () => {
+    const { send, theirs, victim } = await connect()
+    await victim.handle('/a', ['validator'], () => {})
+    const data = (bytes: Buffer, flag = 0): Buffer => Buffer.concat([header(0, flag, 101, bytes.length), bytes])
+    send(data(Buffer.from('\x13/multistream/1.0.0\n\x03/a\n'), syn))
+    await until(() => theirs.muxer.streams[0]?.protocol === '/a')
+    const sent = Buffer.from(Array.from({ length: 1_500 }, (_, at) => at))
+    send(Buffer.concat([...sent].map(byte => data(Buffer.of(byte)))))
+    const { readBuffer } = theirs.muxer.streams[0]!
+    await until(() => readBuffer.byteLength === sent.length)
+    const buffers = [...readBuffer]
+    expect(Buffer.concat(buffers)).toEqual(sent)
+    expect(buffers.length).toBeLessThan(networkLimits.waitingFrames)
+    expect(buffers.at(-1)!.buffer.byteLength).toBe(1)
+  })
+
   it('is cut in the middle of a packet that opens thousands of streams', async () => {
     const { send, theirs, isCut } = await connect()
     let opened = 0

@@ -17,12 +17,34 @@ interface Framing {
   _newStream(...given: unknown[]): MessageStream
 }
 
+interface Buffering {
+  readonly readBuffer: { subarray(): Uint8Array; consume(bytes: number): void; append(bytes: Uint8Array): void }
+  onData(frame: { subarray(): Uint8Array }): void
+}
 
 /** The flag of pings and new streams. */
 const syn = 1
 
 /** What they cost, in milliseconds. Timing them would include the handlers of our protocols. */
 const prices = { packet: 0.01, frame: 0.01, syn: 0.5 } as const
+
+/**
+ * A stream that nobody reads keeps each frame as a view of its packet, but counts only the frame: one byte can hold 64 KiB, and
+ * taking a million views apart lasts minutes. So frames that wait are copied, and joined from time to time.
+ */
+function keepCompact(stream: MessageStream & Buffering): void {
+  const onData = stream.onData.bind(stream)
+  let waiting = 0
+  stream.onData = frame => {
+    if (stream.readBufferLength === 0) return onData(frame)
+    if (++waiting % networkLimits.waitingFrames === 0) {
+      const joined = stream.readBuffer.subarray()
+      stream.readBuffer.consume(joined.length)
+      stream.readBuffer.append(joined)
+    }
+    onData(new Uint8Array(frame.subarray()))
+  }
+}
 
 function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, shares: TimeShares): void {
   let packets = 0
@@ -56,6 +78,7 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
   muxer._newStream = (...given) => {
     const stream = newStream(...given)
     limitNegotiation(stream, networkLimits.streamReadBytes)
+    keepCompact(stream as MessageStream & Buffering)
     return stream
   }
 

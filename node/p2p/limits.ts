@@ -37,6 +37,8 @@ export const networkLimits = {
   streamWindowBytes: 2 * MiB,
   /** Unread bytes at which a stream is reset. Above the window, so only a peer that ignores the window reaches it. */
   streamReadBytes: 4 * MiB,
+  /** Frames that wait in a stream before they are joined. */
+  waitingFrames: 1_024,
   /** Encrypted packets, of 64 KiB at most, in which one frame of the muxer may come: twice a whole window. */
   packetsPerFrame: 64,
   /** Frames that the muxer may queue while the peer reads nothing. Streams wait then, so these are its own replies. */

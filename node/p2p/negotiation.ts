@@ -14,6 +14,9 @@ interface Listening {
 /** A length from here on takes more than one byte. No name of our protocols is that long. */
 const longLength = 0x80
 
+/** About what a buffer takes besides its content. */
+const chunkOverheadBytes = 200
+
 /** Returns a function that says how many bytes of each chunk belong to the first few short messages. */
 function createMeasure(): (chunk: Uint8Array) => number {
   let messagesLeft: number = networkLimits.negotiationMessages
@@ -51,9 +54,12 @@ export function limitNegotiation(stream: MessageStream, heldBytesMax: number): v
   const onMessage: Listener = ({ data }) => {
     const chunk = data.subarray()
     const length = measure(chunk)
-    heldBytes += chunk.length - length
-    if (heldBytes > heldBytesMax) return stream.abort(new Error('a negotiation without an end'))
-    if (length < chunk.length) held.push(chunk.subarray(length))
+    if (length < chunk.length) {
+      heldBytes += chunkOverheadBytes + chunk.length - length
+      if (heldBytes > heldBytesMax) return stream.abort(new Error('a negotiation without an end'))
+      // copied, or a single byte would keep its whole packet in memory
+      held.push(new Uint8Array(chunk.subarray(length)))
+    }
     if (length > 0) negotiate({ data: chunk.subarray(0, length) })
   }
 
