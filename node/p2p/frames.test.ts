@@ -15,6 +15,24 @@ function encode(frames: Uint8Array[]): Uint8Array {
   )
 }
 
+describe('frames of libp2p', () => {
+  it('come out whole and with their lengths, byte by byte', () => {
+    const frames = [[0], [1, 7], [0xac, 0x02, ...Array(300).fill(0xff)]].map(bytes => Uint8Array.from(bytes))
+    const decoder = new FrameDecoder(300)
+    const received = [...Buffer.concat(frames)].flatMap(byte => {
+      decoder.push(Uint8Array.of(byte))
+      return decoder.nextWithVarint() ?? []
+    })
+    expect(received).toEqual(frames)
+  })
+
+  it.each([[[0xad, 0x02]], [[0x80, 0x80]]])('are refused as soon as their length is too large: %j', bytes => {
+    const decoder = new FrameDecoder(300)
+    decoder.push(Uint8Array.from(bytes))
+    expect(() => decoder.nextWithVarint()).toThrow(expect.objectContaining({ code: 'too_large' }))
+  })
+})
+
 describe('frames', () => {
   it('come out as they went in, however the bytes are cut', () => {
     fc.assert(

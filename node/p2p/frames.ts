@@ -73,11 +73,31 @@ export class FrameDecoder {
     let length = 0
     for (let i = 0; i < framePrefixBytes; i++) length = length * 256 + this.#buffer[this.#start + i]!
     if (length === 0) throw new MupibError('malformed', 'a frame of no bytes')
-    if (length > this.#frameBytesMax) {
-      throw new MupibError('too_large', `a frame of ${length} bytes where ${this.#frameBytesMax} are allowed`)
+    this.#checkLength(length)
+    return this.#take(framePrefixBytes, length)
+  }
+
+  /** Does the same for the frames of libp2p, whose length is a varint and may be 0. Returns them with that length. */
+  nextWithVarint(): Uint8Array | undefined {
+    let length = 0
+    for (let at = 0; at < this.bufferedBytes; at++) {
+      const byte = this.#buffer[this.#start + at]!
+      length += (byte & 0x7f) * 0x80 ** at
+      // a length that goes on is at least as large as its next digit
+      this.#checkLength(byte < 0x80 ? length : 0x80 ** (at + 1))
+      if (byte < 0x80) return this.#take(0, at + 1 + length)
     }
-    if (this.bufferedBytes < framePrefixBytes + length) return undefined
-    const from = this.#start + framePrefixBytes
+    return undefined
+  }
+
+  #checkLength(length: number): void {
+    if (length > this.#frameBytesMax)
+      throw new MupibError('too_large', `a frame of ${length} bytes where ${this.#frameBytesMax} are allowed`)
+  }
+
+  #take(skipped: number, length: number): Uint8Array | undefined {
+    if (this.bufferedBytes < skipped + length) return undefined
+    const from = this.#start + skipped
     // copied, so that keeping a small frame does not keep the whole read buffer alive
     const frame = new Uint8Array(this.#buffer.subarray(from, from + length))
     this.#start = from + length

@@ -203,6 +203,25 @@ describe('gossip', () => {
     expect(b.host.isConnected(a.host.peerId)).toBe(true)
   })
 
+  it('does so in the middle of a packet', async () => {
+    const [a, b] = (await network(2)) as [Node, Node]
+    let checked = 0
+    b.gossip.setValidator('blocks', () => {
+      checked += 1
+      workFor(100)
+      return 'ignore'
+    })
+    const field = (tag: number, bytes: Uint8Array): Buffer => Buffer.from([tag, bytes.length, ...bytes])
+    const frameOf = (number: number): Buffer => {
+      const message = Buffer.concat([field(0x12, numbered(number)), field(0x22, Buffer.from('mupib/abcd1234/blocks'))])
+      return Buffer.from([message.length + 2, ...field(0x12, message)])
+    }
+    const raw = await a.host.connections(b.host.peerId)[0]!.newStream(['/meshsub/1.2.0'])
+    raw.send(Buffer.concat(Array.from({ length: 50 }, (_, number) => frameOf(number))))
+    await until(() => checked > 0 && raw.status !== 'open')
+    expect(checked).toBeLessThan(25)
+  })
+
   it('restores a stream that was lost while the connection stands', async () => {
     const [a, b] = (await network(2)) as [Node, Node]
     const heard = async (): Promise<void> => {
