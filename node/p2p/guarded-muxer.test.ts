@@ -74,6 +74,12 @@ describe('a connection', () => {
     await until(isCut)
   })
 
+  it('is cut at an empty packet', async () => {
+    const { socket, isCut } = await connect()
+    socket.write(new Uint8Array(2))
+    await until(isCut, 5_000)
+  })
+
   it('keeps the bytes that wait in a stream in few buffers of their own size', async () => {
     const { send, theirs, victim } = await connect()
     await victim.handle('/a', ['validator'], () => {})

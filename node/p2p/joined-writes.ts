@@ -16,14 +16,19 @@ interface Decoding {
 
 const cutShort = new RangeError('no length yet')
 
-/** After every read, Noise finds its buffer empty by throwing. One error will do: a stack trace is slow. */
-function throwCheaply<S extends { readonly connection: object }>(secured: S): S {
+/**
+ * After every read, Noise finds its buffer empty by throwing. One error will do: a stack trace is slow. It would also
+ * skip any number of empty packets, which no limit sees; these end the connection.
+ */
+function checkLengths<S extends { readonly connection: object }>(secured: S): S {
   const { decoder } = secured.connection as Decoding
   const decode = decoder?.lengthDecoder
   if (decode)
     decoder.lengthDecoder = data => {
       if (data.byteLength < 2) throw cutShort
-      return decode(data)
+      const length = decode(data)
+      if (length === 0) throw new Error('an empty packet')
+      return length
     }
   return secured
 }
@@ -35,7 +40,7 @@ export function withJoinedWrites<C>(
 ): (components: C) => ConnectionEncrypter {
   const finish = (secured: SecuredConnection): SecuredConnection => {
     onSecured(secured)
-    return throwCheaply(secured)
+    return checkLengths(secured)
   }
   return components => {
     const encrypter = create(components)
