@@ -5,7 +5,7 @@ import '../with-resolvers.ts'
 import { noise } from '@chainsafe/libp2p-noise'
 import { yamux } from '@chainsafe/libp2p-yamux'
 import { privateKeyFromRaw, publicKeyFromRaw } from '@libp2p/crypto/keys'
-import type { Connection, Libp2p, MessageStream, PeerId, PrivateKey, Stream } from '@libp2p/interface'
+import type { Connection, Libp2p, PeerId, PrivateKey, Stream } from '@libp2p/interface'
 import { peerIdFromPublicKey as libp2pPeerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
@@ -14,9 +14,9 @@ import { concatBytes } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { MuxerGuard } from './guarded-muxer.ts'
+import { guardSocket, Strangers } from './guarded-sockets.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
-import { limitNegotiation } from './negotiation.ts'
 import { noiseCrypto } from './noise-crypto.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
 
@@ -106,18 +106,13 @@ export function publicKeyFromPeerId(peerId: string): Uint8Array | undefined {
   }
 }
 
-/** The gater is the only one who sees a connection before libp2p reads from it. */
-function allowWithLimit(connection: MessageStream): false {
-  limitNegotiation(connection, networkLimits.negotiationHeldBytes)
-  return false
-}
-
 function createNode(
   options: HostOptions,
   privateKey: PrivateKey,
   isRefused: (peerId: PeerId) => boolean,
 ): Promise<Libp2p> {
   const guard = new MuxerGuard()
+  const strangers = new Strangers()
   return createLibp2p({
     start: false,
     privateKey,
@@ -154,7 +149,8 @@ function createNode(
     ],
     connectionManager: {
       maxConnections: networkLimits.connections,
-      maxIncomingPendingConnections: networkLimits.pendingConnections,
+      // `strangers` makes room before this is reached
+      maxIncomingPendingConnections: 2 * networkLimits.pendingConnections,
       inboundConnectionThreshold: networkLimits.connectionsPerSecond,
       maxParallelDials: networkLimits.parallelDials,
       dialTimeout: networkLimits.dialTimeoutMs,
@@ -171,10 +167,21 @@ function createNode(
     connectionMonitor: { enabled: false },
     connectionGater: {
       denyDialPeer: isRefused,
-      denyInboundConnection: allowWithLimit,
-      denyOutboundConnection: (_peerId, connection) => allowWithLimit(connection),
+      // nobody else sees a connection before libp2p reads from it
+      denyInboundConnection(connection) {
+        guardSocket(connection)
+        strangers.add(connection)
+        return false
+      },
+      denyOutboundConnection(_peerId, connection) {
+        guardSocket(connection)
+        return false
+      },
       denyInboundEncryptedConnection: isRefused,
-      denyInboundUpgradedConnection: isRefused,
+      denyInboundUpgradedConnection(peerId, connection) {
+        strangers.delete(connection)
+        return isRefused(peerId)
+      },
       denyOutboundEncryptedConnection: isRefused,
       denyOutboundUpgradedConnection: isRefused,
     },

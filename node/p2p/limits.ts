@@ -25,6 +25,9 @@ export const networkLimits = {
   negotiationMessages: 4,
   /** Bytes that may follow them on a connection, before it has agreed on Noise or on yamux. */
   negotiationHeldBytes: 4 * KiB,
+  /** Bytes that reads from a socket have on average at least, half of the shortest packet; and how many may be lacking. */
+  readBytesLeast: 16,
+  readBytesShort: 4 * KiB,
   /** Time for a graceful close, after which the connection is cut. */
   closeTimeoutMs: 500,
   /** Silence on a socket, including unanswered pings, after which it counts as dead. */

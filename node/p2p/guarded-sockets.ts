@@ -1,0 +1,51 @@
+// Limits on a TCP connection below Noise, where its peer may still be a stranger.
+import type { MultiaddrConnection } from '@libp2p/interface'
+import { networkLimits } from './limits.ts'
+import { limitNegotiation } from './negotiation.ts'
+
+/** What a connection of libp2p 3 has beyond its interface. */
+interface Reading {
+  onData(chunk: { readonly byteLength: number }): void
+}
+
+/**
+ * Limits what a new connection may send. libp2p keeps each read as a buffer of its own, and needs half a second to take
+ * a packet out of 40,000 of them. So a peer whose reads stay smaller than any packet is cut off.
+ */
+export function guardSocket(connection: MultiaddrConnection): void {
+  limitNegotiation(connection, networkLimits.negotiationHeldBytes)
+  const reading = connection as unknown as Reading
+  const onData = reading.onData.bind(reading)
+  let shortBy = 0
+  reading.onData = chunk => {
+    shortBy = Math.max(0, shortBy + networkLimits.readBytesLeast - chunk.byteLength)
+    if (shortBy > networkLimits.readBytesShort) connection.abort(new Error('the peer sends byte by byte'))
+    else onData(chunk)
+  }
+}
+
+/**
+ * The inbound connections whose peer is not known yet. libp2p refuses new ones when there are too many, so silent ones
+ * would keep everybody out. Here the address that has most loses its oldest instead.
+ */
+export class Strangers {
+  readonly #addresses = new Map<MultiaddrConnection, string | undefined>()
+
+  add(connection: MultiaddrConnection): void {
+    this.#addresses.set(connection, connection.remoteAddr.getComponents()[0]?.value)
+    connection.addEventListener('close', () => this.delete(connection))
+    if (this.#addresses.size <= networkLimits.pendingConnections) return
+    const byAddress = new Map<string | undefined, MultiaddrConnection[]>()
+    for (const [each, address] of this.#addresses) {
+      const same = byAddress.get(address)
+      if (same) same.push(each)
+      else byAddress.set(address, [each])
+    }
+    const [oldest] = [...byAddress.values()].reduce((most, some) => (some.length > most.length ? some : most))
+    oldest!.abort(new Error('too many strangers'))
+  }
+
+  delete(connection: MultiaddrConnection): void {
+    this.#addresses.delete(connection)
+  }
+}
