@@ -7,27 +7,37 @@ import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 
 async function startHost(number: number): Promise<Host> {
-  const { host } = await createTestHost(number, validators(3))
+  const { host } = await createTestHost(number, validators(2))
   await host.start()
   return host
 }
 
-async function open(victim: Host): Promise<net.Socket> {
+async function open(victim: Host, localAddress = '127.0.0.1'): Promise<net.Socket> {
   const port = Number(victim.multiaddrs()[0]!.split('/')[4])
-  const socket = net.connect({ port, host: '127.0.0.1', noDelay: true }).on('error', () => {})
+  const socket = net.connect({ port, host: '127.0.0.1', localAddress, noDelay: true }).on('error', () => {})
   stopAfter(() => void socket.destroy())
-  await once(socket, 'connect')
+  // a reset may come before the news that it is connected
+  await once(socket, 'connect').catch(() => {})
   return socket.resume()
 }
 
-it('silent connections give way to new ones, but known peers do not', async () => {
-  const [victim, earlier, later] = [await startHost(1), await startHost(2), await startHost(3)]
-  await earlier.dial(victim.peerId, victim.multiaddrs())
-  await until(() => victim.isConnected(earlier.peerId))
+it('a connection too many is closed if its own address has most, and a known peer counts for nothing', async () => {
+  const [victim, known] = [await startHost(1), await startHost(2)]
+  await known.dial(victim.peerId, victim.multiaddrs())
+  await until(() => victim.isConnected(known.peerId))
   const silent: net.Socket[] = []
-  for (let count = 0; count < networkLimits.pendingConnections; count++) silent.push(await open(victim))
+  for (let count = 0; count <= networkLimits.pendingConnections; count++) silent.push(await open(victim))
+  await until(() => silent.at(-1)!.closed, networkLimits.upgradeTimeoutMs / 2)
+  expect([silent.filter(({ closed }) => closed).length, victim.isConnected(known.peerId)]).toEqual([1, true])
+})
+
+// other systems have a single address on loopback
+it.runIf(process.platform === 'linux')('silent connections give way to one from another address', async () => {
+  const [victim, later] = [await startHost(1), await startHost(2)]
+  const silent: net.Socket[] = []
+  for (let count = 0; count < networkLimits.pendingConnections; count++) silent.push(await open(victim, '127.0.0.2'))
   await later.dial(victim.peerId, victim.multiaddrs())
-  await until(() => victim.connectedPeers().length === 2 && silent[0]!.closed, networkLimits.upgradeTimeoutMs / 2)
+  await until(() => victim.isConnected(later.peerId) && silent[0]!.closed, networkLimits.upgradeTimeoutMs / 2)
   expect(silent.filter(({ closed }) => closed)).toHaveLength(1)
 })
 

@@ -26,13 +26,15 @@ export function guardSocket(connection: MultiaddrConnection): void {
 
 /**
  * The inbound connections whose peer is not known yet. libp2p refuses new ones when there are too many, so silent ones
- * would keep everybody out. Here the address that has most loses its oldest instead.
+ * would keep everybody out. Here a new one takes the place of the oldest from an address that has more. It takes no
+ * other's: clients that all reconnect at once would break off each other's handshakes for ever.
  */
 export class Strangers {
   readonly #addresses = new Map<MultiaddrConnection, string | undefined>()
 
   add(connection: MultiaddrConnection): void {
-    this.#addresses.set(connection, connection.remoteAddr.getComponents()[0]?.value)
+    const own = connection.remoteAddr.getComponents()[0]?.value
+    this.#addresses.set(connection, own)
     connection.addEventListener('close', () => this.delete(connection))
     if (this.#addresses.size <= networkLimits.pendingConnections) return
     const byAddress = new Map<string | undefined, MultiaddrConnection[]>()
@@ -41,8 +43,9 @@ export class Strangers {
       if (same) same.push(each)
       else byAddress.set(address, [each])
     }
-    const [oldest] = [...byAddress.values()].reduce((most, some) => (some.length > most.length ? some : most))
-    oldest!.abort(new Error('too many strangers'))
+    const busiest = [...byAddress.values()].reduce((most, some) => (some.length > most.length ? some : most))
+    const loser = busiest.length > byAddress.get(own)!.length ? busiest[0]! : connection
+    loser.abort(new Error('too many strangers'))
   }
 
   delete(connection: MultiaddrConnection): void {
