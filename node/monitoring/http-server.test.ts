@@ -51,6 +51,11 @@ it.each([
   ['pipelined requests', 'GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(100), [2, 1]],
   ['those without a host', 'GET / HTTP/1.1\r\n\r\n'.repeat(100), [2, 0]],
   ['a body in chunks', 'POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n1\r\na\r\n', [1, 0]],
+  [
+    'chunks announced after a thousand other headers',
+    `POST / HTTP/1.1\r\nhost: a\r\n${'a:\r\n'.repeat(1_100)}transfer-encoding: chunked\r\n\r\n`,
+    [1, 0],
+  ],
   ['an unknown expectation', 'GET / HTTP/1.1\r\nhost: a\r\nexpect: more\r\n\r\n', [1, 0]],
   [
     'the second, but not at a request that waits to send its body, as curl does',

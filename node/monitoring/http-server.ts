@@ -39,6 +39,8 @@ export async function listenAt(server: FastifyInstance, address: { host: string;
 const connectionsMax = 4_096
 /** How fast a server discards the bodies of all requests that it has answered without reading them. */
 const discardedBytesPerMs = 4_000
+/** How far behind it may be with that. Each request that waits keeps its buffers, even after its connection has closed. */
+const discardBacklogMs = 2_000
 
 /**
  * Discards unread bodies at a limited rate; Node would read them as fast as anybody sends. Closing the connection
@@ -53,6 +55,7 @@ function discardSlowly(server: Server): void {
       request.read()
       request.on('data', ({ length }: Buffer) => {
         const now = performance.now()
+        if (freeAt - now > discardBacklogMs) return void request.socket.destroy()
         freeAt = Math.max(freeAt, now) + length / discardedBytesPerMs
         request.pause()
         setTimeout(() => request.resume(), freeAt - now).unref()
@@ -94,6 +97,8 @@ function takePlainRequests(socket: Socket & Parsed): void {
  */
 export function boundConnections(server: Server, most = connectionsMax): (socket: Socket) => () => void {
   discardSlowly(server)
+  // Node would hide all headers after the first thousand from us, yet obey them. Their bytes are limited anyway.
+  server.maxHeadersCount = 0
   server.on('connection', takePlainRequests)
   const unprotected = new Set<Socket>()
   let open = 0
