@@ -181,12 +181,9 @@ describe('a service', () => {
         const { headers } = signRequest(by, bank, { method: 'GET', path: '/statement', body: new Uint8Array() })
         httpRequest(new URL('/statement', bank.base), { headers, agent: false }, resolve).on('error', reject).end()
       })
-    const unread = await begin(mallory)
-    await expect(begin(mallory)).rejects.toMatchObject({ code: 'ECONNRESET' })
-    expect(await ask(mallory, 'POST', '/notes', {}, 20_000)).toEqual({})
-    await (await begin(bob)).toArray()
-    await unread.toArray()
-    await (await begin(mallory)).toArray()
+    const [ofBob, older, newer] = [await begin(bob), await begin(mallory), await begin(mallory)]
+    await expect(older.toArray()).rejects.toMatchObject({ code: 'ECONNRESET' })
+    await Promise.all([ofBob.toArray(), newer.toArray()])
   })
 
   it('keeps no more bodies of one caller than it leaves room for', async () => {

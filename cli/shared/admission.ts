@@ -1,5 +1,6 @@
 // Decides from a request's headers, before its body is read, who may call a service and how much.
 import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { TurnOfEach } from '../../node/turn.ts'
@@ -79,7 +80,7 @@ export class Admission {
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
   readonly #openRequests = new Shares(capacity.openRequests)
   readonly #bodyBytes = new Shares(capacity.bodyBytes)
-  readonly #unread = new Map<string, number>()
+  readonly #unread = new Map<string, Map<Socket, number>>()
   readonly #scanClock = new SharedClock()
   readonly #copies = new TurnOfEach<string>()
   readonly #refusals = new Refusals()
@@ -159,19 +160,24 @@ export class Admission {
   }
 
   /**
-   * Counts a reply until it is sent. If its caller has too much unread already, the reply is lost instead: a refusal
-   * would say that nothing has changed.
+   * Counts a reply until it is sent. If its caller has too much unread already, the oldest replies are lost: they may
+   * answer copies that somebody else has sent, and a refusal would say that nothing has changed.
    */
   sending(request: FastifyRequest, { raw }: FastifyReply, bytes: number): void {
-    if (bytes < unreadBytes.least || request.raw.socket.destroyed) return
+    const { socket } = request.raw
+    if (bytes < unreadBytes.least || socket.destroyed) return
     const name = nameOf(request)
-    const unread = this.#unread.get(name) ?? 0
-    if (unread >= unreadBytes.most) return void request.raw.socket.destroy()
-    this.#unread.set(name, unread + bytes)
+    const unread = this.#unread.get(name) ?? new Map<Socket, number>()
+    let sum = [...unread.values()].reduce((total, each) => total + each, 0)
+    for (const [earlier, earlierBytes] of unread) {
+      if (sum < unreadBytes.most) break
+      sum -= earlierBytes
+      unread.delete(earlier)
+      earlier.destroy()
+    }
+    this.#unread.set(name, unread.set(socket, bytes))
     raw.once('close', () => {
-      const left = this.#unread.get(name)! - bytes
-      if (left === 0) this.#unread.delete(name)
-      else this.#unread.set(name, left)
+      if (unread.delete(socket) && unread.size === 0) this.#unread.delete(name)
     })
   }
 
