@@ -20,8 +20,9 @@ import { altered, keepCopy, restoreCopy, weighNextRefusal } from '../testing/hom
 import { kept } from '../testing/party-world.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { auditBooks } from './audit.ts'
-import type { Auditor } from './auditor.ts'
+import { Auditor } from './auditor.ts'
 import { BankExposure } from './exposure.ts'
+import { openAuditorHome } from './home.ts'
 import { newestTransfers } from './paid-transfers.ts'
 import { booksJson, riskJson, trustFileJson, trustHistoryJson, trustJson, userRiskJson } from './reports.ts'
 import { heldMax } from './rules.ts'
@@ -405,6 +406,18 @@ describe('money', () => {
     })
     for (let attempt = 0; attempt < 3; attempt++) await auditor.outbox.settled()
     expect(counted.mock.calls.filter(([, amount]) => amount < 0n)).toEqual([['bank', -2n]])
+  })
+
+  it('fills no log with what a bank says that it has paid', async () => {
+    await started()
+    const log = vi.fn()
+    const auditor = await Auditor.open({ home: openAuditorHome(world.home({ withholding: 0 })), log })
+    const results = [{ state: 'redeemed', amount: '9'.repeat(100_000) }]
+    vi.spyOn(world.bank, 'redeem').mockResolvedValue({ results, balance: 0n, startedAt: 0 } as never)
+    const user = await world.user(2)
+    await world.buy(auditor, user, user.tokens)
+    await auditor.flush().finally(() => auditor.close())
+    expect(log).toHaveBeenCalledWith(expect.objectContaining({ kind: 'redemption_differs', amount: '9'.repeat(20) }))
   })
 
   it('stays due at a bank whose replies are malformed', async () => {

@@ -250,7 +250,8 @@ export class Outbox implements Sender {
       if (amount !== String(redemption.amount)) {
         // the claim stays open, because what is certified is due
         const { user, number: block, amount: due } = redemption
-        log({ kind: 'redemption_differs', user, block, amount, due })
+        // no amount is longer, and this is logged at every attempt
+        log({ kind: 'redemption_differs', user, block, amount: String(amount).slice(0, 20), due })
         this.#redemptions.of(bank).lastFailure = 'redemption_differs'
         return []
       }

@@ -59,12 +59,13 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   expect(remote).toMatchObject({ holds: true, unchecked: [] })
   expect(remote.checks).toHaveLength(good.checks.length - 1)
   expect((await reconcile(output, { ...audit, settlements: [] })).holds).toBe(false)
-  vi.spyOn(world.bank, 'statement').mockResolvedValueOnce([
-    { kind: 'redeem', time: 0, amount: 1.5, balance: 0 },
-  ] as never)
-  expect((await reconcile(output, audit)).unchecked).toMatchObject([
-    { reason: expect.stringMatching(/^the statement of bank/) },
-  ])
+  for (const wrong of [{ amount: 1.5 }, { reference: 'a'.repeat(20_000) }]) {
+    const row = { kind: 'redeem', time: 0, amount: 1n, balance: 0n, reference: 'a'.repeat(64), ...wrong }
+    vi.spyOn(world.bank, 'statement').mockResolvedValueOnce([row] as never)
+    expect((await reconcile(output, audit)).unchecked).toMatchObject([
+      { reason: expect.stringMatching(/^the statement of bank/) },
+    ])
+  }
   const services = path.join(dir, 'services.json')
   const known = fs.readFileSync(services)
   fs.writeFileSync(services, '{}')

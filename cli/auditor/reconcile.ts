@@ -156,7 +156,7 @@ async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Pr
       .filter(row => row.raw('kind') === 'redeem')
       .map(row => ({
         auditor: key,
-        record: row.text('reference'),
+        record: row.hex('reference', 32),
         amount: String(row.amount('amount', limits.amount)),
       })),
   }
