@@ -36,7 +36,7 @@ function readEarly(config: FieldReader): AuditorSettings['early'] {
 /** Reads amounts by the names of banks. */
 function readBankLimits(config: FieldReader): Map<string, bigint> {
   const banks = config.object('banks')
-  const read = Object.keys(config.raw('banks') ?? {}).map(name => [name, banks.amount(name, limits.amount)] as const)
+  const read = banks.names().map(name => [name, banks.amount(name, limits.amount)] as const)
   banks.end()
   return new Map(read)
 }

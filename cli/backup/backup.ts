@@ -6,7 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { readFormerKeys } from '../bank/home.ts'
 import { identityOf, openPartyHome, type PartyHome, readOwnCertificate, runningService } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
-import { besideFile, readConfig, readJson, statOf } from '../shared/files.ts'
+import { besideFile, readConfig, statOf } from '../shared/files.ts'
 import { ownService } from '../shared/http.ts'
 import { interruptible } from '../shared/interrupt.ts'
 import { outputFolder } from '../shared/output-paths.ts'
@@ -90,7 +90,7 @@ function openAnyHome(file: string): { home: PartyHome; named: readonly string[] 
     })
   const home = openPartyHome(file, role, own => {
     // what only this role has is copied unchanged
-    for (const name of Object.keys(readJson(file, 'bad_config') as object)) own.raw(name)
+    for (const name of own.names()) own.raw(name)
   })
   return { home, named: named.filter(path => statOf(besideFile(file, path))) }
 }
