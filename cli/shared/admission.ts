@@ -107,7 +107,7 @@ export class Admission {
       const bytes = announcedBytes(request.headers)
       const caller = this.#callerOf(request, bytes)
       request.caller = caller
-      if (!caller) return await this.#turn(`address ${request.ip}`, workOf(0), request)
+      if (!caller) return await this.#turn(nameOf(request), workOf(0), request)
       this.#hold(caller.facts.fingerprint, bytes, reply)
       await this.#turn(caller.facts.fingerprint, workOf(bytes), request)
     } catch (error) {
