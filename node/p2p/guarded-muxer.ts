@@ -29,8 +29,8 @@ const syn = 1
 const prices = { packet: 0.01, frame: 0.01, syn: 0.5 } as const
 
 /**
- * A stream that nobody reads keeps each frame as a view of its packet, but counts only the frame: one byte can hold 64 KiB, and
- * taking a million views apart lasts minutes. So frames that wait are copied, and joined from time to time.
+ * A stream that nobody reads keeps each frame as a view of its packet, but counts only the frame: one byte can hold
+ * 64 KiB. Reading many views takes quadratic time, too. So frames that wait are copied, and joined from time to time.
  */
 function keepCompact(stream: MessageStream & Buffering): void {
   const onData = stream.onData.bind(stream)
