@@ -138,7 +138,7 @@ describe('simulated', () => {
     // with --seeds it is not run a second time
     const shorter = ['--seeds', '1', '--set', 'rate=2', '--set', 'phases.settle=200ms']
     const { output } = await experiment('run', 'attack-51', ...shorter, '--out', path.join(home, 'split'))
-    expect(JSON.parse(output)).toMatchObject({ outcome: 'pass', counts: { pass: 1 } })
+    expect(JSON.parse(output)).toMatchObject({ outcome: 'pass', runs: [{ outcome: 'pass', reasons: [] }] })
   })
 
   it('many seeds end with the first that fails, and keep everything of it', async () => {
