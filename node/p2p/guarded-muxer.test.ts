@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import type { MessageStream } from '@libp2p/interface'
 import { describe, expect, it, vi } from 'vitest'
-import { createTestHost, until, validators } from '../testing/p2p.ts'
+import { startHost, until } from '../testing/p2p.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 
@@ -23,10 +23,7 @@ interface Layers {
 const layersOf = (host: Host, peer: Host): Layers => host.connections(peer.peerId)[0] as unknown as Layers
 
 async function connect() {
-  const { host: victim } = await createTestHost(1, validators(2))
-  const { host: attacker } = await createTestHost(2, validators(2))
-  await victim.start()
-  await attacker.start()
+  const [victim, attacker] = [await startHost(1), await startHost(2)]
   await attacker.dial(victim.peerId, victim.multiaddrs())
   await until(() => victim.isConnected(attacker.peerId))
   const ours = layersOf(attacker, victim)
@@ -61,6 +58,7 @@ describe('a connection', () => {
     // stands for the megabytes that the kernel takes first
     vi.spyOn(theirs.maConn.socket, 'write').mockReturnValue(false)
     for (let frame = 0; frame < frames; frame++) theirs.muxer.send(new Uint8Array(bytes))
+    expect(theirs.muxer.maConn.status).toBe('aborted')
     await until(isCut)
   })
 

@@ -2,18 +2,12 @@
 import { once } from 'node:events'
 import net from 'node:net'
 import { expect, it } from 'vitest'
-import { createTestHost, stopAfter, until, validators } from '../testing/p2p.ts'
+import { portOf, startHost, stopAfter, until } from '../testing/p2p.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 
-async function startHost(number: number): Promise<Host> {
-  const { host } = await createTestHost(number, validators(2))
-  await host.start()
-  return host
-}
-
 async function open(victim: Host, localAddress = '127.0.0.1'): Promise<net.Socket> {
-  const port = Number(victim.multiaddrs()[0]!.split('/')[4])
+  const port = portOf(victim)
   const socket = net.connect({ port, host: '127.0.0.1', localAddress, noDelay: true }).on('error', () => {})
   stopAfter(() => void socket.destroy())
   // a reset may come before the news that it is connected

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 import type { MessageStream, Stream } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { createTestHost, until, validators } from '../testing/p2p.ts'
+import { peerIdOf, portOf, startHost, until } from '../testing/p2p.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 
@@ -11,12 +11,6 @@ const line = (text: string): Buffer => Buffer.from(`${String.fromCharCode(text.l
 const greeting = line('/multistream/1.0.0')
 const proposals = (count: number): Buffer => Buffer.concat([greeting, ...Array(count).fill(line('x'))])
 const refusals = Buffer.concat([greeting, ...Array(networkLimits.negotiationMessages - 1).fill(line('na'))])
-
-async function startHost(number: number): Promise<Host> {
-  const { host } = await createTestHost(number, validators(2))
-  await host.start()
-  return host
-}
 
 function received(stream: MessageStream): () => Buffer {
   const chunks: Uint8Array[] = []
@@ -50,7 +44,7 @@ async function openBare(victim: Host): Promise<{ stream: Stream; answers: () => 
 describe('a stranger', () => {
   async function answersTo(bytes: Buffer): Promise<Buffer> {
     const victim = await startHost(1)
-    const socket = net.connect(Number(victim.multiaddrs()[0]!.split('/')[4]), '127.0.0.1')
+    const socket = net.connect(portOf(victim), '127.0.0.1')
     const chunks: Buffer[] = []
     socket.on('data', chunk => chunks.push(chunk)).on('error', () => {})
     socket.write(bytes)
@@ -71,7 +65,7 @@ describe('a stranger', () => {
     onTestFinished(() => void server.close())
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const address = `/ip4/127.0.0.1/tcp/${(server.address() as net.AddressInfo).port}`
-    const dialling = (await startHost(1)).dial([...validators(2).keys()][1]!, [address])
+    const dialling = (await startHost(1)).dial(peerIdOf(2), [address])
     await expect(dialling).rejects.toMatchObject({ cause: { message: 'a negotiation without an end' } })
   })
 })

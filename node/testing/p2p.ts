@@ -49,6 +49,15 @@ export async function createTestHost(
   return { host, events }
 }
 
+/** Starts one of two hosts that admit each other as validators. */
+export async function startHost(number: number): Promise<Host> {
+  const { host } = await createTestHost(number, validators(2))
+  await host.start()
+  return host
+}
+
+export const portOf = (host: Host): number => Number(host.multiaddrs()[0]!.split('/')[4])
+
 /** Roles by peer id for hosts of the given numbers. */
 export function admit(roles: Record<number, PeerRole>): Map<string, PeerRole> {
   return new Map(Object.entries(roles).map(([number, role]) => [peerIdOf(Number(number)), role]))
