@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
 import type { FastifyInstance } from 'fastify'
@@ -54,8 +55,10 @@ it.each([
   [
     'chunks announced after a thousand other headers',
     `POST / HTTP/1.1\r\nhost: a\r\n${'a:\r\n'.repeat(1_100)}transfer-encoding: chunked\r\n\r\n`,
-    [1, 0],
+    // Node 26 refuses it before it is a request
+    [expect.toBeOneOf([0, 1]), 0],
   ],
+  ['many headers', `GET / HTTP/1.1\r\nhost: a\r\n${'a:\r\n'.repeat(99)}\r\n`, [1, 0]],
   ['an unknown expectation', 'GET / HTTP/1.1\r\nhost: a\r\nexpect: more\r\n\r\n', [1, 0]],
   [
     'the second, but not at a request that waits to send its body, as curl does',
@@ -64,6 +67,21 @@ it.each([
   ],
 ])('stops reading at %s', async (_, packet, counts) => {
   expect(await parsedOf(packet)).toEqual(counts)
+})
+
+it('keeps few of the headers of a request that never ends them', async () => {
+  const server = http.createServer()
+  boundConnections(server)
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  stopAfter(() => void server.close().closeAllConnections())
+  const packet = `GET / HTTP/1.1\r\n${'a:\r\n'.repeat(10_000)}`
+  net
+    .connect((server.address() as net.AddressInfo).port, '127.0.0.1')
+    .on('error', () => {})
+    .write(packet)
+  const [accepted] = await once(server, 'connection')
+  await until(() => accepted.bytesRead === packet.length)
+  expect(accepted.parser?._headers.length ?? 0).toBeLessThan(300)
 })
 
 it('writes an IPv6 address in brackets, as a URL needs it', async () => {

@@ -71,6 +71,9 @@ interface Parsed {
   readonly _httpMessage?: object | null
 }
 
+/** Header lines at which a request is refused. A browser behind a proxy sends some thirty. */
+const headersMax = 100
+
 /** Makes Node's parser stop with an error; the caller gets status 400, and the connection is closed. */
 const stopParsing = -1
 
@@ -84,6 +87,8 @@ function takePlainRequests(socket: Socket & Parsed): void {
   parser.onIncoming = (request, keepAlive) => {
     // Node queues the response to a pipelined request, and never closes it if the caller hangs up.
     if (socket._httpMessage) socket.destroy()
+    // Node hides further headers from us, yet obeys them.
+    if (request.rawHeaders.length >= 2 * headersMax) return stopParsing
     // Each chunk takes a buffer of its own, even for one byte. Other expectations Node would answer by itself.
     const { 'transfer-encoding': encoding, expect = '100-continue' } = request.headers
     if (socket.destroyed || encoding !== undefined || expect.toLowerCase() !== '100-continue') return stopParsing
@@ -97,8 +102,8 @@ function takePlainRequests(socket: Socket & Parsed): void {
  */
 export function boundConnections(server: Server, most = connectionsMax): (socket: Socket) => () => void {
   discardSlowly(server)
-  // Node would hide all headers after the first thousand from us, yet obey them. Their bytes are limited anyway.
-  server.maxHeadersCount = 0
+  // Node's limit in bytes allows 16,000 lines, which would take 800 KB for each connection.
+  server.maxHeadersCount = headersMax
   server.on('connection', takePlainRequests)
   const unprotected = new Set<Socket>()
   let open = 0
