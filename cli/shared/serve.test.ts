@@ -1,8 +1,13 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import Fastify from 'fastify'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { withTempFolder } from '../../node/testing/storage/temp-folder.ts'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { ServiceHome } from './actor-home.ts'
 import { askingLedger, logBugs, serveParty } from './serve.ts'
+import { runService } from './server.ts'
 
 it('logs requests that fail by a bug, and no refusals', async () => {
   const server = Fastify()
@@ -46,3 +51,16 @@ it('does not simply advise another port, since the original of a copy may hold t
     hint: expect.stringContaining('another copy of bank, stop it first'),
   })
 })
+
+it('reports why a service ended, although stopping it fails as well', () =>
+  withTempFolder(async folder => {
+    const failure = withResolvers<never>()
+    const service = { server: Fastify(), peerId: '', failed: failure.promise, close: vi.fn(async () => {}) }
+    const runFile = join(folder, 'run.json')
+    const ran = runService(service, { http: { host: '127.0.0.1', port: 0 }, runFile }, () => {
+      writeFileSync(runFile, 'unreadable')
+      failure.reject(new MupibError('disk_full', 'the disk is full'))
+    })
+    await expect(ran).rejects.toMatchObject({ code: 'disk_full' })
+    expect(service.close).toHaveBeenCalled()
+  }))

@@ -164,19 +164,20 @@ export async function runService(
   const { promise: stopped, resolve: stop } = withResolvers()
   process.once('SIGINT', stop)
   process.once('SIGTERM', stop)
-  try {
+  const run = async (): Promise<void> => {
     const http = await listen(service.server, home.http)
     const startedAt = new Date().toISOString()
     writeRunFile(home.runFile, { pid: process.pid, startedAt, peerId: service.peerId, multiaddrs: [], http })
     onReady(http)
     await Promise.race([stopped, service.failed])
-  } finally {
-    process.removeListener('SIGINT', stop)
-    process.removeListener('SIGTERM', stop)
-    await shutDown(
-      () => removeRunFile(home.runFile),
-      () => service.server.close(),
-      () => service.close(),
-    )
   }
+  // what ended the service comes first, so it is reported rather than an error while stopping it
+  await shutDown(
+    run,
+    () => process.removeListener('SIGINT', stop),
+    () => process.removeListener('SIGTERM', stop),
+    () => removeRunFile(home.runFile),
+    () => service.server.close(),
+    () => service.close(),
+  )
 }
