@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { connectionsMax } from '../../node/monitoring/http-server.ts'
 import { TurnOfEach } from '../../node/turn.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
@@ -41,8 +42,6 @@ const capacity = {
   work: 10_000,
   /** Time over which bursts are averaged. Nobody can occupy a service for longer. */
   workMemoryMs: 1_000,
-  /** Unanswered requests; most of them are long polls. */
-  openRequests: 2_048,
   /** Bytes of request bodies in memory. */
   bodyBytes: 32 * 1024 * 1024,
 } as const
@@ -78,7 +77,8 @@ export class Admission {
   readonly #checks: CertificateChecks
   readonly #protect: (socket: FastifyRequest['socket']) => () => void
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
-  readonly #openRequests = new Shares(capacity.openRequests)
+  /** Most of them are long polls. Their connections are protected, so they must leave room for new ones. */
+  readonly #openRequests = new Shares(connectionsMax() / 2)
   readonly #bodyBytes = new Shares(capacity.bodyBytes)
   readonly #unread = new Map<string, Map<Socket, number>>()
   readonly #scanClock = new SharedClock()

@@ -2,8 +2,9 @@ import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { stopAfter, until } from '../testing/p2p.ts'
+import { startScript } from '../testing/scripts.ts'
 import { boundConnections, listenAt } from './http-server.ts'
 
 it('closes the oldest connection for one too many, but none that is protected', async () => {
@@ -30,6 +31,19 @@ it('closes the oldest connection for one too many, but none that is protected', 
   release()
   for (let more = 0; more < 3; more++) await open()
   expect(isClosed()).toEqual([true, true, true, true, false, false, false])
+})
+
+it.runIf(process.platform === 'linux')('leaves its process descriptors, however low their limit is', async () => {
+  const child = startScript(new URL('./few-descriptors.fixture.ts', import.meta.url), [], 'ulimit -n 200')
+  onTestFinished(() => void child.kill())
+  const port = Number(await once(child.stdout, 'data'))
+  for (let count = 0; count < 200; count++) {
+    const socket = net.connect(port, '127.0.0.1').on('error', () => {})
+    stopAfter(() => void socket.destroy())
+    await once(socket, 'connect')
+  }
+  const [response] = await once(http.get({ host: '127.0.0.1', port, agent: false }), 'response')
+  expect(response.resume().statusCode).toBe(200)
 })
 
 /** Sends one packet to a server that never answers. Returns how many requests Node parsed and how many it passed on. */

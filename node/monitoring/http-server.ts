@@ -1,4 +1,5 @@
 // Shared by all HTTP servers: they listen in the same way, cut off slow senders, and limit the number of connections.
+import { readFileSync } from 'node:fs'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
@@ -36,7 +37,21 @@ export async function listenAt(server: FastifyInstance, address: { host: string;
   return `http://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-const connectionsMax = 4_096
+/** Returns how many files this process may have open; Infinity if the system does not say so as Linux does (proc(5)). */
+function descriptorsMax(): number {
+  try {
+    return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity)
+  } catch {
+    return Infinity
+  }
+}
+
+/**
+ * Returns how many connections a server keeps. Strangers must not use up the process's descriptors: the store, libp2p
+ * and its own calls need some too, and a store that gets none ends the process.
+ */
+export const connectionsMax = (): number => Math.min(4_096, Math.floor(descriptorsMax() / 4))
+
 /** How fast a server discards the bodies of all requests that it has answered without reading them. */
 const discardedBytesPerMs = 4_000
 /** How far behind it may be with that. Each request that waits keeps its buffers, even after its connection has closed. */
@@ -100,7 +115,7 @@ function takePlainRequests(socket: Socket & Parsed): void {
  * Limits the connections of a server. When there are too many, closes the one that has been idle or unproven longest.
  * The returned function protects a connection from that, until the function that it returns is called.
  */
-export function boundConnections(server: Server, most = connectionsMax): (socket: Socket) => () => void {
+export function boundConnections(server: Server, most = connectionsMax()): (socket: Socket) => () => void {
   discardSlowly(server)
   // Node's limit in bytes allows 16,000 lines, which would take 800 KB for each connection.
   server.maxHeadersCount = headersMax
