@@ -218,6 +218,18 @@ describe('a service', () => {
     expect(workOfEach(by(bob, 500_000), checks)).toBe(1 + limits.blockTokens)
   })
 
+  it('has no signed caller wait for strangers, however many addresses they have', async () => {
+    // shares do not grow back while the clock stands
+    vi.useFakeTimers({ toFake: ['performance'] })
+    const strangers = Array.from({ length: 700 }, (_, n) =>
+      server.inject({ url: '/unknown', remoteAddress: `10.0.${n >> 8}.${n & 255}` }),
+    )
+    await Promise.race(strangers)
+    const asked = ask(bob, 'POST', '/notes', {}, 20_000).finally(() => vi.useRealTimers())
+    expect(await asked).toEqual({})
+    await Promise.all(strangers)
+  })
+
   it('has a caller wait that wants more than its share of the work, and nobody else', async () => {
     const order: string[] = []
     const prove = async (identity: Identity, name: string): Promise<void> => {

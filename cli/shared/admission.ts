@@ -40,6 +40,8 @@ declare module 'fastify' {
 const capacity = {
   /** Units of work per second. One is about a signature check, of which a core does some 10,000. */
   work: 10_000,
+  /** The same for unsigned and refused requests. They share it by address, and one person can have thousands. */
+  strangersWork: 5_000,
   /** Time over which bursts are averaged. Nobody can occupy a service for longer. */
   workMemoryMs: 1_000,
   /** Bytes of request bodies in memory. */
@@ -77,6 +79,7 @@ export class Admission {
   readonly #checks: CertificateChecks
   readonly #protect: (socket: FastifyRequest['socket']) => () => void
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
+  readonly #strangersWork = new Budget(capacity.strangersWork, capacity.workMemoryMs)
   /** Most of them are long polls. Their connections are protected, so they must leave room for new ones. */
   readonly #openRequests = new Shares(connectionsMax() / 2)
   readonly #bodyBytes = new Shares(capacity.bodyBytes)
@@ -107,13 +110,13 @@ export class Admission {
       const bytes = announcedBytes(request.headers)
       const caller = this.#callerOf(request, bytes)
       request.caller = caller
-      if (!caller) return await this.#turn(nameOf(request), workOf(0), request)
+      if (!caller) return await this.#turn(request, workOf(0))
       this.#hold(caller.facts.fingerprint, bytes, reply)
-      await this.#turn(caller.facts.fingerprint, workOf(bytes), request)
+      await this.#turn(request, workOf(bytes))
     } catch (error) {
       // refusals cost work as well, and often nobody identifiable is to blame; requests for open pages from the same
       // address do not wait for them
-      await this.#turn(`refused ${request.ip}`, refusalWork, request)
+      await this.#turn(request, refusalWork, this.#strangersWork, `refused ${request.ip}`)
       throw error
     }
   }
@@ -122,7 +125,7 @@ export class Admission {
   async admitWork(request: FastifyRequest): Promise<void> {
     const { routeOptions, caller, body } = request
     const { work } = routeOptions.config
-    if (work && caller) await this.#turn(caller.facts.fingerprint, work(body, caller), request)
+    if (work && caller) await this.#turn(request, work(body, caller))
   }
 
   /** Runs a request's handler. Its caller's share stays taken until that ends, even if the caller hangs up. */
@@ -149,12 +152,12 @@ export class Admission {
     const name = nameOf(request)
     return this.#scans.run(name, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
-      await this.#turn(name, 0, request)
+      await this.#turn(request, 0)
       const begun = this.#scanClock.change(1)
       try {
         return await run()
       } finally {
-        this.#work.charge(name, ((this.#scanClock.change(-1) - begun) * capacity.work) / 1_000)
+        this.#budgetOf(request).charge(name, ((this.#scanClock.change(-1) - begun) * capacity.work) / 1_000)
       }
     })
   }
@@ -209,13 +212,22 @@ export class Admission {
     return bytesEqual(facts.publicKey, this.#identity.key.publicKey)
   }
 
+  #budgetOf({ caller }: FastifyRequest): Budget {
+    return caller ? this.#work : this.#strangersWork
+  }
+
   /** Waits for the caller's turn. Whoever floods the service waits for itself. */
-  async #turn(caller: string, units: number, { raw }: FastifyRequest): Promise<void> {
+  async #turn(
+    request: FastifyRequest,
+    units: number,
+    budget = this.#budgetOf(request),
+    name = nameOf(request),
+  ): Promise<void> {
     for (;;) {
-      const waitMs = this.#work.spend(caller, units, performance.now())
+      const waitMs = budget.spend(name, units, performance.now())
       if (waitMs === 0) return
       await pause(waitMs, undefined, { ref: false })
-      if (raw.socket.destroyed) throw hungUp()
+      if (request.raw.socket.destroyed) throw hungUp()
     }
   }
 
