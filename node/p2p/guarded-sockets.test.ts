@@ -47,3 +47,17 @@ it('a handshake that comes byte by byte is cut off', async () => {
   }
   expect(sent).toBeLessThan(2_000)
 })
+
+it('a connection that its peer closes without reading the rest is closed here too', async () => {
+  const [victim, peer] = [await startHost(1), await startHost(2)]
+  await peer.dial(victim.peerId, victim.multiaddrs())
+  await until(() => victim.isConnected(peer.peerId))
+  const socketOf = (host: Host, other: Host): net.Socket =>
+    (host.connections(other.peerId)[0] as unknown as { maConn: { socket: net.Socket } }).maConn.socket
+  const [theirs, ours] = [socketOf(victim, peer), socketOf(peer, victim)]
+  ours.pause()
+  // more than the kernel takes
+  theirs.write(new Uint8Array(32 * 1024 * 1024))
+  ours.end()
+  await until(() => theirs.destroyed, 5_000)
+})

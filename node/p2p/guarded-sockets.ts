@@ -1,10 +1,12 @@
 // Limits on a TCP connection below Noise, where its peer may still be a stranger.
+import type { Socket } from 'node:net'
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'
 import { limitNegotiation } from './negotiation.ts'
 
 /** What a connection of libp2p 3 has beyond its interface. */
 interface Reading {
+  readonly socket: Socket
   onData(chunk: { readonly byteLength: number }): void
 }
 
@@ -22,6 +24,11 @@ export function guardSocket(connection: MultiaddrConnection): void {
     if (shortBy > networkLimits.readBytesShort) connection.abort(new Error('the peer sends byte by byte'))
     else onData(chunk)
   }
+  // When the peer closes its half, libp2p forgets the connection and its timeout. Node would wait for ever for the peer
+  // to read the rest.
+  connection.addEventListener('close', () => {
+    if (reading.socket.writableLength > 0) reading.socket.destroy()
+  })
 }
 
 /**
