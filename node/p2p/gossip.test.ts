@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import {
   admit,
   createTestHost,
@@ -64,6 +64,23 @@ async function network(count: number): Promise<Node[]> {
   }
   await until(() => nodes.every(node => node.gossip.subscribers('blocks').length === count - 1))
   return nodes
+}
+
+const openRaw = (from: Node, to: Node) => from.host.connections(to.host.peerId)[0]!.newStream(['/meshsub/1.2.0'])
+
+/** Lets `reader` stop reading once it has heard `writer`. */
+async function stopReading(writer: Node, reader: Node): Promise<void> {
+  await until(
+    () => writer.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(8))) && reader.received.length > 0,
+  )
+  for (const stream of reader.host.connections(writer.host.peerId).flatMap(({ streams }) => streams)) stream.pause()
+}
+
+/** Then publishes until too much is queued for it. */
+async function clog(writer: Node, reader: Node): Promise<void> {
+  await stopReading(writer, reader)
+  let number = 0
+  await until(() => !writer.gossip.publish('blocks', numbered(number++, 1024 * 1024)))
 }
 
 describe('gossip', () => {
@@ -139,10 +156,7 @@ describe('gossip', () => {
 
   it('stops although a peer does not read what is queued for it', async () => {
     const [a, b] = (await network(2)) as [Node, Node]
-    await until(() => a.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(8))) && b.received.length > 0)
-    for (const stream of b.host.connections(a.host.peerId).flatMap(({ streams }) => streams)) stream.pause()
-    let number = 0
-    await until(() => !a.gossip.publish('blocks', numbered(number++, 1024 * 1024)))
+    await clog(a, b)
     await a.gossip.stop()
   })
 
@@ -181,7 +195,7 @@ describe('gossip', () => {
     const [a, b, c] = (await network(3)) as [Node, Node, Node]
     const oversized = Uint8Array.of(0xff, 0xff, 0xff, 0x7f, 1, 2, 3)
     for (const [at, bytes] of [new Uint8Array(100_000).fill(0xff), oversized].entries()) {
-      const raw = await a.host.connections([b, c][at]!.host.peerId)[0]!.newStream(['/meshsub/1.2.0'])
+      const raw = await openRaw(a, [b, c][at]!)
       raw.send(bytes)
     }
     await until(() => {
@@ -216,10 +230,36 @@ describe('gossip', () => {
       const message = Buffer.concat([field(0x12, numbered(number)), field(0x22, Buffer.from('mupib/abcd1234/blocks'))])
       return Buffer.from([message.length + 2, ...field(0x12, message)])
     }
-    const raw = await a.host.connections(b.host.peerId)[0]!.newStream(['/meshsub/1.2.0'])
+    const raw = await openRaw(a, b)
     raw.send(Buffer.concat(Array.from({ length: 50 }, (_, number) => frameOf(number))))
     await until(() => checked > 0 && raw.status !== 'open')
     expect(checked).toBeLessThan(25)
+  })
+
+  it('opens its stream to a newcomer while another peer does not answer, and asks that one once', async () => {
+    const [a, silent] = (await network(2)) as [Node, Node]
+    const connection = a.host.connections(silent.host.peerId)[0]!
+    const asked = vi.spyOn(connection, 'newStream').mockReturnValue(new Promise(() => {}))
+    for (const stream of connection.streams) stream.abort(new Error('lost'))
+    for (let count = 0; count < 2; count++) await openRaw(silent, a)
+    await until(() => asked.mock.calls.length > 0)
+    const late = await createNode(3, validators(3))
+    connect([a], late)
+    await until(() => late.gossip.subscribers('blocks').length === 1)
+    expect(asked).toHaveBeenCalledOnce()
+  })
+
+  it('keeps no queue for a stream that it has replaced', async () => {
+    const [a, b] = (await network(2)) as [Node, Node]
+    await clog(a, b)
+    const clogged = a.host.connections(b.host.peerId)[0]!.streams.find(stream => stream.writeBufferLength > 0)!
+    b.host
+      .connections(a.host.peerId)[0]!
+      .streams.find(({ direction }) => direction === 'outbound')!
+      .abort(new Error('lost'))
+    await until(() => a.gossip.subscribers('blocks').length === 0)
+    await openRaw(b, a)
+    await until(() => clogged.writeBufferLength === 0)
   })
 
   it('restores a stream that was lost while the connection stands', async () => {

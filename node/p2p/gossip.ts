@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, gossipsub, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
 import { type Connection, type Stream, start, stop } from '@libp2p/interface'
 import { MupibError } from '../../proto/errors.ts'
-import { limitTime } from './guarded-gossip.ts'
+import { limitTime, openStreamsApart } from './guarded-gossip.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { TimeShares } from './time-shares.ts'
@@ -139,16 +139,6 @@ function createRegistrar(host: Host) {
   return { registrar, topology: () => topology }
 }
 
-function outgoingStream(host: Host, peerId: string, protocols: readonly string[]): Stream | undefined {
-  for (const connection of host.connections(peerId)) {
-    const found = connection.streams.find(
-      stream => stream.direction === 'outbound' && stream.status === 'open' && protocols.includes(stream.protocol),
-    )
-    if (found !== undefined) return found
-  }
-  return undefined
-}
-
 /** Creates the gossip of a validator's host; it runs from `start` to `stop`. */
 export async function createGossip(options: GossipOptions): Promise<Gossip> {
   const {
@@ -208,6 +198,16 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     // only needed for direct peers and peers suggested in a prune, and there are neither
     connectionManager: {} as Components['connectionManager'],
   })
+
+  const outgoing = (peerId: string): Stream[] =>
+    host
+      .connections(peerId)
+      .flatMap(({ streams }) => streams)
+      .filter(
+        ({ direction, status, protocol }) =>
+          direction === 'outbound' && status === 'open' && sub.protocols.includes(protocol),
+      )
+  openStreamsApart(sub, outgoing)
 
   const inValidation = { messages: 0, bytes: 0 }
   const check = async (topic: string, peerId: string, data: Uint8Array): Promise<Verdict> => {
@@ -270,7 +270,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
   const restore = (): void => {
     for (const peerId of host.connectedPeers()) {
       if (performance.now() - (toldAt.get(peerId) ?? 0) < networkLimits.gossipRestoreMs) continue
-      if (outgoingStream(host, peerId, sub.protocols) === undefined) tell(peerId)
+      if (outgoing(peerId).length === 0) tell(peerId)
     }
   }
   sub.addEventListener('gossipsub:heartbeat', restore)
@@ -281,8 +281,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
       if (bytes.byteLength > messageBytesMax)
         throw new MupibError('bug', `a gossip message of ${bytes.byteLength} bytes: at most ${messageBytesMax}`)
       for (const peerId of host.connectedPeers()) {
-        if ((outgoingStream(host, peerId, sub.protocols)?.writeBufferLength ?? 0) + bytes.byteLength <= skipBytes)
-          continue
+        if ((outgoing(peerId)[0]?.writeBufferLength ?? 0) + bytes.byteLength <= skipBytes) continue
         counts.skipped += 1
         return false
       }

@@ -1,8 +1,35 @@
 // Limits that gossipsub lacks. It expects many peers, of which each matters little; here one of four may be an attacker.
-import type { Stream } from '@libp2p/interface'
+import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
+import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import { FrameDecoder } from './frames.ts'
 import { networkLimits } from './limits.ts'
 import type { TimeShares } from './time-shares.ts'
+
+/** What gossipsub 17 has beyond its interface. */
+interface Router {
+  readonly streamsOutbound: ReadonlyMap<string, unknown>
+  createOutboundStream(peer: PeerId, connection: Connection): Promise<void> | undefined
+}
+
+/**
+ * Lets gossipsub open one stream to each peer, whatever the others do. It would open all in one queue without a limit,
+ * where a peer that does not answer holds up the rest, and every entry keeps a connection in memory.
+ */
+export function openStreamsApart(sub: GossipSub, outgoing: (peerId: string) => readonly Stream[]): void {
+  const router = sub as unknown as Router
+  const create = router.createOutboundStream.bind(router)
+  const opening = new Set<string>()
+  router.createOutboundStream = (peer, connection) => {
+    const peerId = peer.toString()
+    if (opening.has(peerId) || router.streamsOutbound.has(peerId)) return
+    // Those that it has given up stay until the peer reads them. The empty ones close by themselves: a reset would
+    // make an honest peer give up its own.
+    for (const earlier of outgoing(peerId)) if (earlier.writeBufferLength > 0) earlier.abort(new Error('replaced'))
+    opening.add(peerId)
+    // it logs its errors, and never rejects
+    void create(peer, connection)!.finally(() => opening.delete(peerId))
+  }
+}
 
 /**
  * Ends a stream whose peer has taken more than its share of the time. Control messages reach no validator of ours, and
