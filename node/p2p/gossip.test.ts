@@ -182,6 +182,18 @@ describe('gossip', () => {
     expect(skipped).toBe(a.gossip.counts().skipped)
   })
 
+  it('goes on publishing while one of three peers does not read', async () => {
+    const [a, deaf, ...others] = (await network(4)) as [Node, Node, Node, Node]
+    await stopReading(a, deaf)
+    for (const node of others) node.gossip.setValidator('blocks', () => 'ignore')
+    const { streams } = a.host.connections(deaf.host.peerId)[0]!
+    let number = 0
+    await until(() => {
+      a.gossip.publish('blocks', numbered(number++, 1024 * 1024))
+      return streams.some(stream => stream.writeBufferLength > networkLimits.gossipSkipBytes)
+    })
+  })
+
   it('is not for clients', async () => {
     const admitted = admit({ 1: 'validator', 2: 'bank' })
     const node = await createNode(1, admitted)

@@ -27,7 +27,7 @@ export interface GossipOptions {
 
 export interface GossipCounts {
   published: number
-  /** Own messages that were not published because too much was queued for a peer. */
+  /** Own messages that were not published because too much was queued for half of the peers. */
   skipped: number
   delivered: number
   ignored: number
@@ -280,8 +280,10 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     publish(topic, bytes) {
       if (bytes.byteLength > messageBytesMax)
         throw new MupibError('bug', `a gossip message of ${bytes.byteLength} bytes: at most ${messageBytesMax}`)
-      for (const peerId of host.connectedPeers()) {
-        if ((outgoing(peerId)[0]?.writeBufferLength ?? 0) + bytes.byteLength <= skipBytes) continue
+      const streams = host.connectedPeers().flatMap(peerId => outgoing(peerId).slice(-1))
+      const full = streams.filter(stream => stream.writeBufferLength + bytes.byteLength > skipBytes)
+      // a minority that does not read loses its streams instead, or it could silence us
+      if (full.length > 0 && 2 * full.length >= streams.length) {
         counts.skipped += 1
         return false
       }

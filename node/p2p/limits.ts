@@ -108,7 +108,7 @@ export const networkLimits = {
   /** Bytes of one gossip message, and of the frame around it. */
   gossipMessageBytes: Math.ceil(1.2 * MiB),
   gossipFrameBytes: Math.ceil(1.2 * MiB) + 64 * KiB,
-  /** Bytes queued for one peer at which own messages are skipped, and at which the peer's gossip stream is cut. */
+  /** Bytes queued for half of the peers at which own messages are skipped, and for one at which its stream is cut. */
   gossipSkipBytes: 8 * MiB,
   gossipCutBytes: 32 * MiB,
   /** Bytes and messages being validated; above that, messages are ignored. */
