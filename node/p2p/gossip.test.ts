@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import {
   admit,
   createTestHost,
@@ -20,6 +20,12 @@ import { createRedialer } from './redial.ts'
 interface Node extends TestHost {
   gossip: Gossip
   received: { topic: string; from: string; bytes: Uint8Array }[]
+}
+
+/** Where gossipsub keeps what it has heard. */
+interface Remembering {
+  readonly seenCache: { readonly size: number }
+  readonly score: { readonly deliveryRecords: { readonly records: ReadonlyMap<string, unknown> } }
 }
 
 async function createNode(
@@ -192,6 +198,20 @@ describe('gossip', () => {
       a.gossip.publish('blocks', numbered(number++, 1024 * 1024))
       return streams.some(stream => stream.writeBufferLength > networkLimits.gossipSkipBytes)
     })
+  })
+
+  it('soon forgets messages that it has ignored', async () => {
+    const listen = vi.spyOn(EventTarget.prototype, 'addEventListener')
+    const [a, b] = (await network(2)) as [Node, Node]
+    const beating = listen.mock.contexts[listen.mock.calls.findLastIndex(([type]) => type === 'gossipsub:heartbeat')]
+    listen.mockRestore()
+    const { seenCache, score } = beating as Remembering
+    b.gossip.setValidator('blocks', () => 'ignore')
+    await until(() => a.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(8))) && seenCache.size > 0)
+    await a.gossip.stop()
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + networkLimits.gossipSeenMs, shouldAdvanceTime: true })
+    onTestFinished(() => void vi.useRealTimers())
+    await until(() => seenCache.size + score.deliveryRecords.records.size === 0)
   })
 
   it('is not for clients', async () => {

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, gossipsub, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
 import { type Connection, type Stream, start, stop } from '@libp2p/interface'
 import { MupibError } from '../../proto/errors.ts'
-import { limitTime, openStreamsApart } from './guarded-gossip.ts'
+import { forgetDeliveries, limitTime, openStreamsApart } from './guarded-gossip.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { TimeShares } from './time-shares.ts'
@@ -161,6 +161,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     floodPublish: false,
     batchPublish: true,
     doPX: false,
+    seenTTL: networkLimits.gossipSeenMs,
     // Whoever has a record does not pass it on anyway (see the validator's answer), so nobody has to be told not to.
     idontwantMinDataSize: Number.MAX_SAFE_INTEGER,
     tagMeshPeers: false,
@@ -208,6 +209,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
           direction === 'outbound' && status === 'open' && sub.protocols.includes(protocol),
       )
   openStreamsApart(sub, outgoing)
+  forgetDeliveries(sub)
 
   const inValidation = { messages: 0, bytes: 0 }
   const check = async (topic: string, peerId: string, data: Uint8Array): Promise<Verdict> => {

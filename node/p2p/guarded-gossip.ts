@@ -8,6 +8,7 @@ import type { TimeShares } from './time-shares.ts'
 /** What gossipsub 17 has beyond its interface. */
 interface Router {
   readonly streamsOutbound: ReadonlyMap<string, unknown>
+  readonly score: { readonly deliveryRecords: { clear(): void } }
   createOutboundStream(peer: PeerId, connection: Connection): Promise<void> | undefined
 }
 
@@ -29,6 +30,14 @@ export function openStreamsApart(sub: GossipSub, outgoing: (peerId: string) => r
     // it logs its errors, and never rejects
     void create(peer, connection)!.finally(() => opening.delete(peerId))
   }
+}
+
+/**
+ * Gossipsub notes for two minutes who has delivered each message, for a part of the score that we do not use. A peer can
+ * send thousands a second that are ignored without a penalty.
+ */
+export function forgetDeliveries(sub: GossipSub): void {
+  sub.addEventListener('gossipsub:heartbeat', () => (sub as unknown as Router).score.deliveryRecords.clear())
 }
 
 /**

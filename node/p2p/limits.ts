@@ -114,6 +114,8 @@ export const networkLimits = {
   /** Bytes and messages being validated; above that, messages are ignored. */
   gossipValidatingBytes: 32 * MiB,
   gossipValidatingMessages: 4_096,
+  /** How long a message is known as a repeat. A later repeat costs a look at the pending records. */
+  gossipSeenMs: 10_000,
   /** Time between two attempts to restore a lost gossip stream. */
   gossipRestoreMs: 3_000,
 
