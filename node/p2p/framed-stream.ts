@@ -5,7 +5,6 @@ import { MupibError } from '../../proto/errors.ts'
 import { deadline } from '../deadline.ts'
 import { encodeFrames, FrameDecoder } from './frames.ts'
 import { networkLimits } from './limits.ts'
-import { grantSparingly } from './window-grants.ts'
 
 /**
  * Why a framed stream ended.
@@ -67,7 +66,6 @@ export class FramedStream {
     this.#options = options
     this.#decoder = new FrameDecoder(options.frameBytesMax)
     stream.maxReadBufferLength = networkLimits.streamReadBytes
-    grantSparingly(stream)
     stream.addEventListener('message', this.#onMessage)
     stream.addEventListener('drain', this.#onDrain)
     stream.addEventListener('remoteCloseWrite', this.#onPeerFinished)

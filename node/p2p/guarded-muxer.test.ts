@@ -12,8 +12,10 @@ interface Layers {
     readonly maConn: MessageStream
     send(frame: Uint8Array): void
     handleStreamMessage(): void
+    createStream(): Promise<unknown>
     abort(error: Error): void
     readonly streams: readonly {
+      readonly streamId: number
       readonly protocol: string
       readonly readBuffer: Iterable<Uint8Array> & { readonly byteLength: number }
     }[]
@@ -92,6 +94,17 @@ describe('a connection', () => {
     expect(Buffer.concat(buffers)).toEqual(sent)
     expect(buffers.length).toBeLessThan(networkLimits.waitingFrames)
     expect(buffers.at(-1)!.buffer.byteLength).toBe(1)
+  })
+
+  it.each(['the peer', 'this host'])('does not answer each small frame on a new stream of %s', async opener => {
+    const { send, theirs } = await connect()
+    if (opener === 'the peer') send(header(1, syn, 101, 0))
+    else await theirs.muxer.createStream()
+    await until(() => theirs.muxer.streams.length === 1)
+    const [handled, answered] = [vi.spyOn(theirs.muxer, 'handleStreamMessage'), vi.spyOn(theirs.muxer, 'send')]
+    send(Buffer.concat(Array(100).fill(Buffer.from([...header(0, 0, theirs.muxer.streams[0]!.streamId, 1), 0x80]))))
+    await until(() => handled.mock.calls.length === 100)
+    expect(answered.mock.calls.length).toBeLessThan(5)
   })
 
   it('is cut in the middle of a packet that opens thousands of streams', async () => {

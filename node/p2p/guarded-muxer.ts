@@ -5,6 +5,7 @@ import type { MessageStream, SecuredConnection, StreamMuxerFactory } from '@libp
 import { networkLimits } from './limits.ts'
 import { limitNegotiation } from './negotiation.ts'
 import { TimeShares } from './time-shares.ts'
+import { grantSparingly } from './window-grants.ts'
 
 /** What a connection of Noise 17 and a muxer of yamux 8 have beyond libp2p's interfaces. */
 interface Decrypting {
@@ -79,6 +80,7 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
     const stream = newStream(...given)
     limitNegotiation(stream, networkLimits.streamReadBytes)
     keepCompact(stream as MessageStream & Buffering)
+    grantSparingly(stream)
     return stream
   }
 
