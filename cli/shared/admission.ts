@@ -58,7 +58,7 @@ const unreadBytes = { most: 16 * 1024 * 1024, least: 16 * 1024 } as const
 const workOf = (bodyBytes: number): number => 6 + bodyBytes / 1024
 export const refusalWork = 15
 
-/** Elements and fields in a body. Parsing them takes some 30 ms. */
+/** Elements and fields in a body. Parsing them takes some 30 ms, or ten times as long if all are fields with different names. */
 const bodyValuesMax = 2 ** 17
 
 /** When to try again, in milliseconds; what is in use now may be free by then. */
