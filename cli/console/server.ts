@@ -2,7 +2,7 @@
 // printed address.
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
-import { boundConnections, httpServerOptions } from '../../node/monitoring/http-server.ts'
+import { boundConnections, checkSource, httpServerOptions } from '../../node/monitoring/http-server.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { sha256 } from '../../proto/hash.ts'
 import { toJson } from '../shared/output.ts'
@@ -53,20 +53,6 @@ const document = `<!doctype html>
 <script type="module" src="/console.js"></script>
 </html>
 `
-
-/** Any port, because a tunnel to another machine has its own. */
-const loopback = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/
-
-/**
- * Refuses requests that another site made the browser send. A name that somebody points at this machine (DNS
- * rebinding) is not a name of loopback, and a page from elsewhere has another origin.
- */
-function checkSource({ headers: { host, origin } }: FastifyRequest): void {
-  if (host === undefined || !loopback.test(host))
-    throw new MupibError('permission', 'the console answers to loopback addresses only')
-  if (origin !== undefined && origin !== `http://${host}`)
-    throw new MupibError('permission', 'the console answers to its own page only')
-}
 
 /** Compares hashes, which have equal lengths and reveal nothing through timing. */
 function checkSecret({ headers: { authorization = '' } }: FastifyRequest, wanted: Uint8Array): void {

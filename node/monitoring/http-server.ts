@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
 
 /** Options for Fastify; times in milliseconds. */
@@ -35,6 +35,22 @@ export async function listenAt(server: FastifyInstance, address: { host: string;
   const bound = server.server.address()
   const port = typeof bound === 'object' && bound ? bound.port : address.port
   return `http://${host.includes(':') ? `[${host}]` : host}:${port}`
+}
+
+/** Any port, because a tunnel to another machine has its own. */
+export const loopback = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/
+
+/**
+ * Refuses requests that another site made the browser send. A name that somebody points at this machine (DNS
+ * rebinding) is not a name of loopback, and a page from elsewhere has another origin. Throws `permission`.
+ */
+export function checkSource({ headers: { host, origin } }: FastifyRequest): void {
+  if (host === undefined || !loopback.test(host))
+    throw new MupibError('permission', 'this server answers to loopback addresses only', {
+      hint: 'a proxy has to send 127.0.0.1 as the Host header',
+    })
+  if (origin !== undefined && origin !== `http://${host}`)
+    throw new MupibError('permission', 'this server answers to its own page only')
 }
 
 /** Returns how many files this process may have open; Infinity if the system does not say so as Linux does (proc(5)). */

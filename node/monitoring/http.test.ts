@@ -1,5 +1,7 @@
 // A validator's pages if their readers misbehave: whoever reads /events too slowly, or disappears, is dropped and
 // does no harm.
+import { once } from 'node:events'
+import * as http from 'node:http'
 import * as net from 'node:net'
 import { afterEach, expect, it } from 'vitest'
 import { stopAfter, until } from '../testing/p2p.ts'
@@ -31,7 +33,7 @@ async function listen(): Promise<{ url: string; socket: net.Socket }> {
   stopAfter(() => {
     socket.destroy()
   })
-  socket.write('GET /events HTTP/1.1\r\nHost: x\r\n\r\n')
+  socket.write('GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n')
   await until(() => listeners.size === 1)
   return { url, socket }
 }
@@ -55,4 +57,13 @@ it('forgets a reader that has gone', async () => {
   for (let count = 0; count < 20; count++) tell({ type: 'block', count })
   await until(() => listeners.size === 0)
   expect((await fetch(`${url}/status`)).status).toBe(200)
+})
+
+it('shows nothing to a web page whose name was pointed at this machine', async () => {
+  const { url } = await listen()
+  const [response] = await once(
+    http.get(`${url}/status`, { headers: { host: 'evil.example' }, agent: false }),
+    'response',
+  )
+  expect(response.resume().statusCode).toBe(403)
 })
