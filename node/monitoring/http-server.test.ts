@@ -5,7 +5,7 @@ import type { FastifyInstance } from 'fastify'
 import { expect, it, onTestFinished } from 'vitest'
 import { stopAfter, until } from '../testing/p2p.ts'
 import { startScript } from '../testing/scripts.ts'
-import { boundConnections, listenAt } from './http-server.ts'
+import { boundConnections, isLoopback, listenAt } from './http-server.ts'
 
 it('closes the oldest connection for one too many, but none that is protected', async () => {
   const server = http.createServer()
@@ -96,6 +96,11 @@ it('keeps few of the headers of a request that never ends them', async () => {
   const [accepted] = await once(server, 'connection')
   await until(() => accepted.bytesRead === packet.length)
   expect(accepted.parser?._headers.length ?? 0).toBeLessThan(300)
+})
+
+it('knows every address of loopback, and no name that only looks like one', () => {
+  expect(['127.0.0.1', '127.0.1.1', '::1', 'localhost'].every(isLoopback)).toBe(true)
+  expect(['0.0.0.0', '::', '127.0.0.1.evil.example', '127.evil.example'].some(isLoopback)).toBe(false)
 })
 
 it('writes an IPv6 address in brackets, as a URL needs it', async () => {

@@ -38,7 +38,10 @@ export async function listenAt(server: FastifyInstance, address: { host: string;
 }
 
 /** Any port, because a tunnel to another machine has its own. */
-export const loopback = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/
+const loopback = /^(127(\.\d{1,3}){3}|localhost|\[::1\])(:\d{1,5})?$/
+
+/** Returns whether a server that listens at this host is reached only from its own machine. */
+export const isLoopback = (host: string): boolean => loopback.test(host) || host === '::1'
 
 /**
  * Refuses requests that another site made the browser send. A name that somebody points at this machine (DNS

@@ -1,7 +1,7 @@
 // A validator's read-only pages on loopback: status, metrics, blocks, tokens, evidence and a stream of events.
 import Fastify, { type FastifyInstance } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
-import { boundConnections, checkSource, httpServerOptions, listenAt, loopback } from './http-server.ts'
+import { boundConnections, checkSource, httpServerOptions, isLoopback, listenAt } from './http-server.ts'
 
 /** An event as sent on /events and written to the log. */
 export interface NodeEvent {
@@ -68,7 +68,7 @@ export async function startHttp(
 ): Promise<{ url: string; stop(): Promise<void> }> {
   const server = Fastify(httpServerOptions)
   boundConnections(server.server)
-  if (loopback.test(address.host)) server.addHook('onRequest', async request => checkSource(request))
+  if (isLoopback(address.host)) server.addHook('onRequest', async request => checkSource(request))
   // no route accepts a body
   server.removeAllContentTypeParsers()
   server.setErrorHandler((error, _request, reply) => {
