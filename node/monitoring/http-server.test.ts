@@ -46,6 +46,16 @@ it.runIf(process.platform === 'linux')('leaves its process descriptors, however 
   expect(response.resume().statusCode).toBe(200)
 })
 
+/** Starts a server with our limits, and begins to send it one packet. */
+async function sendTo(server: http.Server, packet: string): Promise<net.Socket> {
+  boundConnections(server)
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  stopAfter(() => void server.close().closeAllConnections())
+  const socket = net.connect((server.address() as net.AddressInfo).port, '127.0.0.1').on('error', () => {})
+  socket.resume().write(packet)
+  return socket
+}
+
 /** Sends one packet to a server that never answers. Returns how many requests Node parsed and how many it passed on. */
 async function parsedOf(packet: string): Promise<[parsed: number, handled: number]> {
   let [parsed, handled] = [0, 0]
@@ -53,11 +63,7 @@ async function parsedOf(packet: string): Promise<[parsed: number, handled: numbe
     readonly number = ++parsed
   }
   const server = http.createServer({ IncomingMessage: Counted }, () => handled++)
-  boundConnections(server)
-  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
-  stopAfter(() => void server.close().closeAllConnections())
-  const socket = net.connect((server.address() as net.AddressInfo).port, '127.0.0.1').on('error', () => {})
-  socket.resume().write(packet)
+  const socket = await sendTo(server, packet)
   await until(() => socket.destroyed, 5_000)
   return [parsed, handled]
 }
@@ -85,14 +91,8 @@ it.each([
 
 it('keeps few of the headers of a request that never ends them', async () => {
   const server = http.createServer()
-  boundConnections(server)
-  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
-  stopAfter(() => void server.close().closeAllConnections())
   const packet = `GET / HTTP/1.1\r\n${'a:\r\n'.repeat(10_000)}`
-  net
-    .connect((server.address() as net.AddressInfo).port, '127.0.0.1')
-    .on('error', () => {})
-    .write(packet)
+  await sendTo(server, packet)
   const [accepted] = await once(server, 'connection')
   await until(() => accepted.bytesRead === packet.length)
   expect(accepted.parser?._headers.length ?? 0).toBeLessThan(300)
