@@ -101,10 +101,13 @@ describe('a validator whose store was lost', () => {
 
   it('follows without voting, also after a restart, until it may rejoin; then it votes beyond a later finalization', async () => {
     const net = await create()
-    await net.start(0, 1, 2, 3)
+    // A quorum needs its votes. Among four it might connect too late to cast any, and then it would lose none.
+    await net.start(0, 1, 3)
     const bank = await net.client('bank')
     const issuer = new Hand(net, 'bank')
-    for (let count = 0; count < 5; count++) await bank.submit(issuer.publication(1, 'ann').signed)
+    await bank.submit(issuer.publication(1, 'ann').signed)
+    await net.start(2)
+    for (let count = 0; count < 4; count++) await bank.submit(issuer.publication(1, 'ann').signed)
     await net.stopValidator(3)
     fs.rmSync(net.storeOf(3), { recursive: true })
     await net.start(3)

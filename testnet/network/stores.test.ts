@@ -41,6 +41,13 @@ function runWithFileLimit(actor: Actor, limitKiB: number): Promise<ProgramResult
   return runToEnd('bash', ['-c', limited, process.execPath, programFile, ...actor.command], options)
 }
 
+/** Has verdicts made without v4, so that the votes of all others count. One that comes too late is not kept. */
+async function needVotesOfOthers(load: Load): Promise<void> {
+  await stopActor(network.actor('v4'))
+  await load.more(8, 'verdicts without v4')
+  await network.restart('v4')
+}
+
 /** Starts a stopped validator whose store lacks votes that it cast, sees that it refuses to vote, and lets it rejoin. */
 async function expectRejoin(name: string, load: Load): Promise<void> {
   const actor = network.actor(name)
@@ -65,7 +72,7 @@ test(
   'a wiped store refuses to vote and says why; `node rejoin` brings it back',
   async () => {
     const load = network.startLoad(4)
-    await load.more(8, 'verdicts before')
+    await needVotesOfOthers(load)
     const actor = network.actor('v2')
     await stopActor(actor)
     fs.rmSync(storeOf(actor), { recursive: true })
@@ -85,10 +92,7 @@ test(
     fs.cpSync(storeOf(actor), copy, { recursive: true })
     await network.restart('v3')
     await network.status('v3', 'it votes on', status => status.state === 'voting')
-    // with one of the four away every verdict takes the votes of all others: those that it casts now, the copy lacks
-    await stopActor(network.actor('v4'))
-    await load.more(8, 'verdicts that the copy knows nothing of')
-    await network.restart('v4')
+    await needVotesOfOthers(load)
     await stopActor(actor)
     fs.rmSync(storeOf(actor), { recursive: true })
     fs.renameSync(copy, storeOf(actor))
