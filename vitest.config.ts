@@ -1,10 +1,23 @@
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /** Tests of how soon a page shows something. Beside other tests they would measure those. */
 const timed = ['testnet/console/console.test.ts']
 
+/**
+ * Without timings from an earlier run, vitest starts the largest files first. The longest runs are small files in
+ * `testnet/`, and one that starts last keeps a single core busy for minutes.
+ */
+class TestnetFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number => (moduleId.includes('/testnet/') ? 0 : 1)
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
+  }
+}
+
 export default defineConfig({
   test: {
+    sequence: { sequencer: TestnetFirst },
     // Tests wait for clocks, disks and each other a third of the time, so this keeps two cores busy, and no more.
     maxWorkers: 3,
     // As in testnet/shared/worker-pool.ts: every core is busy, and most of what a test allocates is soon garbage.
