@@ -136,10 +136,9 @@ async function create(creation: Creation): Promise<Certificate> {
     signingAlgorithm: { name: 'Ed25519' },
   }
   // Ed25519 signs the certificate's content, which the library exposes only in a finished certificate. So build one
-  // without a signature to get the content, then the real one. Our own keys sign, so no second handle to a key
-  // exists.
+  // with a blank signature, and fill that in. Our own keys sign, so no second handle to a key exists.
   const draft = await x509.X509CertificateGenerator.create({ ...parameters, signature: new Uint8Array(signatureBytes) })
-  const signature = signUntagged(splitCertificate(new Uint8Array(draft.rawData)).tbs, issuerKey)
-  const whole = await x509.X509CertificateGenerator.create({ ...parameters, signature: new Uint8Array(signature) })
-  return parseCertificate(new Uint8Array(whole.rawData))
+  const der = new Uint8Array(draft.rawData)
+  der.set(signUntagged(splitCertificate(der).tbs, issuerKey), der.length - signatureBytes)
+  return parseCertificate(der)
 }
