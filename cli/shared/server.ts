@@ -94,6 +94,8 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.removeAllContentTypeParsers()
   server.addContentTypeParser('application/json', readBody)
   server.setReplySerializer(payload => toJson(payload))
+  // schemas of replies are only documentation; otherwise each start would compile serializers that nothing calls
+  server.setSerializerCompiler(() => toJson)
   server.addHook('onRequest', (request, reply) => admission.admit(request, reply))
   server.addHook('preHandler', request => admission.admitWork(request))
   const noteFailure = (error: unknown, request: FastifyRequest): ReturnType<typeof requestError> => {
