@@ -13,7 +13,12 @@ export class MapDraft implements StateDraft {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.rows.get(toLatin1(key)) ?? this.#parent?.get(key)
+    const name = toLatin1(key)
+    for (let draft: MapDraft | undefined = this; draft; draft = draft.#parent) {
+      const value = draft.rows.get(name)
+      if (value) return value
+    }
+    return undefined
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
