@@ -43,8 +43,6 @@ export class WalletShopper extends Shopper {
   wallet: Wallet
   #restarting: Promise<void> | undefined
   #recovery: Promise<unknown> | undefined
-  /** Payments that vendors refused. Nobody asks about them before `reclaim`. */
-  readonly #refused = new Set<string>()
   /** How far the last recovery came with each open entry. */
   #recovered: Awaited<ReturnType<Wallet['recover']>> | undefined
 
@@ -112,7 +110,6 @@ export class WalletShopper extends Shopper {
     const start = performance.now()
     const { entry, problem } = await this.#withWallet(wallet => wallet.pay({ vendor, item, price, deadlineMs }))
     const refused = problem && refusalIn(problem)
-    if (refused !== undefined) this.#refused.add(entry.digest)
     const last = refused === undefined ? await this.#lastWordOn(entry) : entry
     const latencyMs = performance.now() - start
     if (!last) return { payment: entry.digest, result: 'unknown', reason: notInBackup, waited: false, latencyMs }
@@ -149,8 +146,7 @@ export class WalletShopper extends Shopper {
   /** Gets back the tokens of payments that vendors refused: only an auditor's word frees them. */
   async reclaim(): Promise<void> {
     // after long faults, their time may be up already
-    const isOverdue = (entry: Entry): boolean =>
-      entry.kind === 'payment' && this.#refused.has(entry.digest) && Date.now() >= givesUpAt(entry)
+    const isOverdue = (entry: Entry): boolean => entry.kind === 'payment' && Date.now() >= givesUpAt(entry)
     if (this.wallet.book.openEntries.some(isOverdue)) await this.#recover()
     await Promise.all(this.wallet.book.openEntries.map(entry => entry.kind === 'payment' && this.#lastWordOn(entry)))
     // a fault may have begun some that nobody else waits for
