@@ -85,9 +85,14 @@ export async function resumeActor(actor: Actor): Promise<void> {
 }
 
 /** Stops the process if it runs, and starts it (again). */
-export async function restartActor(actor: Actor, launch?: Launch, signal?: AbortSignal): Promise<StartedProcess> {
+export async function restartActor(
+  actor: Actor,
+  launch?: Launch,
+  signal?: AbortSignal,
+  limitMs = startLimitMs(1),
+): Promise<StartedProcess> {
   await stopActor(actor)
-  return startProcess(actor, startLimitMs(1), signal, launch)
+  return startProcess(actor, limitMs, signal, launch)
 }
 
 /**

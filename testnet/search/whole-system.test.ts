@@ -11,7 +11,6 @@ test.for([
   [172, 'a bank with channels is revoked, and cannot start again'],
   [568, 'an auditor is removed while a sale waits for its verdict'],
   [655, 'a consumed token is spent again after its expiry'],
-  [17631, 'a till refuses payments, and the faults outlast their deadlines by a minute'],
   [90456, 'two commands of the authority overtake each other'],
   [348600, 'an auditor starts from an old copy while its bank is away'],
   [360022, 'a wallet has an open order at the bank that it has left'],

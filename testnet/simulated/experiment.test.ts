@@ -12,7 +12,13 @@ const options = { folder: '', progress: () => {}, signal: new AbortController().
 
 const manifestOf = (parts: object) => {
   const phases = { warmUp: '300ms', faults: '900ms', settle: '200ms' }
-  return manifestSchema.parse({ name: 'test', title: 'test', load: { users: 2, rate: 10 }, phases, ...parts })
+  return manifestSchema.parse({
+    name: 'test',
+    title: 'test',
+    load: { users: 2, rate: 10, deadline: '3s' },
+    phases,
+    ...parts,
+  })
 }
 
 const run = (parts: object, seed = 3): ReturnType<Engine> => simulatedEngine(manifestOf(parts), { ...options, seed })
@@ -138,6 +144,18 @@ describe('every rule holds in spite of faults', () => {
         : [],
     )
     expect(new Set(consumers)).toEqual(new Set(['auditor bank-2', 'auditor-2 bank']))
+  })
+
+  it('also when a till refuses a payment, and the faults outlast its user’s patience', async () => {
+    const seen = await run({
+      network: { validators: 1 },
+      load: { users: 1, vendors: 1, rate: 0.03, probes: 1, deadline: '1s' },
+      faults: [{ at: '0s', for: '3s', clockSkew: { nodes: 'vendor-1', by: '+5s' } }],
+      phases: { warmUp: '0s', faults: '22s', settle: '200ms' },
+    })
+    expect(seen.history).toContainEqual(expect.objectContaining({ type: 'payment', outcome: 'declined' }))
+    expect(broken(seen)).toEqual([])
+    expect(seen.history.find(event => event.type === 'money')?.money.queued).toBe(0)
   })
 
   it.for(Object.entries(faults))('of %s', async ([, group]) => {

@@ -28,6 +28,8 @@ import { pause } from '../../shared/waiting.ts'
 import type { Recorder } from './recorder.ts'
 
 const statusLimitMs = 400
+/** Validators turn a revoked member away, so it waits for them until it is killed. */
+const revokedStartMs = 5_000
 
 /** What a validator says of itself on /status, as far as a run looks at it. */
 export interface NodeStatus {
@@ -251,7 +253,8 @@ export class Field {
     try {
       this.#problems.delete(name)
       await this.#stop(name)
-      const started = await restartActor(this.actor(name), this.#launches.get(name), this.#over.signal)
+      const limitMs = this.revoked.has(name) ? revokedStartMs : undefined
+      const started = await restartActor(this.actor(name), this.#launches.get(name), this.#over.signal, limitMs)
       this.#watch(started)
       this.#recorder.see({ type: 'life', node: name, state: 'ready', code: undefined })
       for (const listener of this.#onStart) listener(name)
