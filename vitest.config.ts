@@ -5,19 +5,19 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 const timed = ['testnet/console/console.test.ts']
 
 /**
- * Without timings from an earlier run, vitest starts the largest files first. The longest runs are small files in
- * `testnet/`, and one that starts last keeps a single core busy for minutes.
+ * Without timings from an earlier run, vitest starts the largest files first. Simulations are small files that run
+ * for minutes, and one that starts last leaves a core idle.
  */
-class TestnetFirst extends BaseSequencer {
+class SimulationsFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => (moduleId.includes('/testnet/') ? 0 : 1)
+    const rank = ({ moduleId }: TestSpecification): number => (/\/testnet\/(search|simulated)\//.test(moduleId) ? 0 : 1)
     return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
   }
 }
 
 export default defineConfig({
   test: {
-    sequence: { sequencer: TestnetFirst },
+    sequence: { sequencer: SimulationsFirst },
     // Tests wait for clocks, disks and each other a third of the time, so this keeps two cores busy, and no more.
     maxWorkers: 3,
     // As in testnet/shared/worker-pool.ts: every core is busy, and most of what a test allocates is soon garbage.
