@@ -93,6 +93,7 @@ const twists = [
   { isOf: (seed: number) => seed % 10 === 0, stream: 83, add: withRestores },
   { isOf: (seed: number) => seed % 10 === 7, stream: 82, add: withExpiry },
   { isOf: (seed: number) => seed % 10 === 2, stream: 84, add: withTwoBanks },
+  { isOf: (seed: number) => seed % 20 === 1, stream: 87, add: withCrowd },
 ]
 
 /** From this seed on, every schedule has two twists. */
@@ -180,6 +181,19 @@ function withTwoBanks(random: Random, manifest: Manifest): Manifest {
   if (!faults.some(({ action }) => action === 'oldWallet') && random.chance(0.7) && !isRestored)
     faults.push({ ...drawStretch(random, manifest), action: 'changeBank', party })
   return { ...manifest, network: { ...network, banks: 2 }, faults }
+}
+
+/** Several clients have channels at once, and the till's line comes and goes while they end. */
+function withCrowd(random: Random, manifest: Manifest): Manifest {
+  const { load, faults } = manifest
+  if (!load.channels || isSlowRun(manifest)) return manifest
+  const channels = { ...load.channels, count: random.between(3, 6) }
+  const flaky = { at: random.below(400), lasts: random.pick([200, 300]), every: 500, rate: random.pick([0.3, 0.5]) }
+  return {
+    ...manifest,
+    load: { ...load, channels },
+    faults: [...faults, { ...flaky, action: 'lostCalls', nodes: ['till'] }],
+  }
 }
 
 /** Somebody's certificate expires in mid-load, and is renewed too late. */
