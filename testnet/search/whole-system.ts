@@ -31,13 +31,20 @@ export interface WholeOptions {
 const eventsMaxOf = ({ network }: Manifest): number => 12_500 * network.validators ** 2
 
 /** Runs the schedule of a seed to its end. */
-export async function runWholeSchedule(seed: number, { bug, print }: WholeOptions = {}): Promise<WholeResult> {
+export const runWholeSchedule = (seed: number, options?: WholeOptions): Promise<WholeResult> =>
+  runChecked(drawExperiment(seed), seed, options)
+
+/** Simulates an experiment, and holds the run against every rule of the search. */
+export async function runChecked(
+  manifest: Manifest,
+  seed: number,
+  { bug, print }: WholeOptions = {},
+): Promise<WholeResult> {
   const { runSimulated } = await loadSimulated<typeof import('../simulated/experiment.ts')>(
     'testnet/simulated/experiment.ts',
     bug === undefined ? [] : patchesOf(plantedBugs),
   )
   const reached = plant(bug)
-  const manifest = drawExperiment(seed)
   const { signal } = new AbortController()
   const options = { seed, folder: '', progress: () => {}, trace: print, signal, eventsMax: eventsMaxOf(manifest) }
   const run = await runSimulated(manifest, options).catch((error: Error) => error)

@@ -105,7 +105,7 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
-    // these need another network, and have a test below, or a seed in whole-system.test.ts
+    // these need another network, and have a test below or in planted-bugs.test.ts
     const elsewhere = ['join', 'remove', 'restoreWallets', 'changeBank', 'changeAuditor']
     const notGiven = ['littleHeap', 'noDescriptors']
     expect([...given, ...elsewhere, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
@@ -124,11 +124,37 @@ describe('every rule holds in spite of faults', () => {
     ).toEqual([])
   })
 
+  it('also when two commands of the authority overtake each other', async () => {
+    const faults = [{ admit: { member: 'auditor' } }, { admit: { member: 'bank' } }]
+    const seen = await run({ network: { delay: '20ms' }, load: { users: 1, rate: 1, probes: 1 }, faults })
+    expect(broken(seen)).toEqual([])
+    expect(seen.history.filter(event => event.type === 'record' && event.kind === 'membership')).toHaveLength(2)
+  })
+
   it('also when an auditor joins, through which a new user then pays', async () => {
     const seen = await run({ network: { auditors: 2 }, faults: [{ join: { member: 'auditor-2' } }] })
     expect(broken(seen)).toEqual([])
     expect(seen.history).toContainEqual(expect.objectContaining({ user: 'auditor-2-user-1', outcome: 'delivered' }))
     expect(seen.history).toContainEqual(expect.objectContaining({ kind: 'tokenBlock', signer: 'auditor-2' }))
+  })
+
+  it('also when a bank with channels is revoked, and cannot start again', async () => {
+    const seen = await run({
+      network: { validators: 1 },
+      load: { users: 1, vendors: 1, rate: 2, probes: 1, channels: { count: 1, window: '1s', lasts: '22s' } },
+      faults: [{ revoke: { member: 'bank' } }, { at: '500ms', for: '100ms', kill: { nodes: 'bank' } }],
+    })
+    expect(broken(seen)).toEqual([])
+  })
+
+  it('also when users restore their wallets', async () => {
+    const seen = await run({
+      network: { validators: 1, paymentTime: '1s' },
+      load: { users: 2, vendors: 1, rate: 20, probes: 1, deadline: '1s' },
+      faults: [{ at: '100ms', for: '300ms', restoreWallets: {} }],
+      phases: { warmUp: '300ms', faults: '900ms', settle: '2s' },
+    })
+    expect(broken(seen)).toEqual([])
   })
 
   it('also when a user goes to the other bank and the other auditor, and back', async () => {

@@ -343,6 +343,7 @@ const harmless: readonly (readonly [string, Spoil])[] = [
     again('10', { firstUse: find('invoke', ({ call }) => call === spent.call).record }),
   ],
   ['an altered copy of a consumed token', again('01')],
+  ['a consumed token that has expired since', again('00', { reason: 'expired' })],
   ['the same record handed in again', repeat('ok')],
   ['a repeated call without an answer', repeat('unknown')],
   ['a damage that was found', add(9_000, damaged('at start'))],
