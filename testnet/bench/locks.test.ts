@@ -43,7 +43,8 @@ describe.each([
   ['schnorr', true],
   ['bls', true],
 ] as const)('a channel of %s', (suite, isVerifiable) => {
-  it.each([10, 20])(
+  // two sizes show that a cost is linear, and pairings are slow
+  it.each(suite === 'bls' ? [3, 5] : [10, 20])(
     'costs each party the same calls for each of %i payments, and beside them no more but for chain and receipts',
     n => {
       const { setup, payments, release } = measurePhases(suite, n, 'counted')

@@ -88,8 +88,9 @@ describe('run refuses', () => {
 })
 
 describe('simulated', () => {
-  // seconds of a whole network take as long to simulate: a few are enough here
-  const quick = 'phases: {warmUp: 300ms, faults: 900ms, settle: 200ms}\nload: {users: 2, rate: 10}\n'
+  // these tests are about the commands, and a small network is twice as quick to simulate
+  const quick =
+    'network: {validators: 1}\nphases: {warmUp: 300ms, faults: 900ms, settle: 200ms}\nload: {users: 2, rate: 10}\n'
   const experimentFile = (name: string, content = quick): string => {
     const file = path.join(home, `${name}.yaml`)
     fs.writeFileSync(file, `name: ${name}\ntitle: A second of it\n${content}`)
@@ -160,7 +161,7 @@ describe('simulated', () => {
       'run',
       experimentFile('swept'),
       '--sweep',
-      'validators=4,5',
+      'validators=1,2',
       '--seeds',
       '1',
       '--out',

@@ -29,14 +29,17 @@ const broken = (seen: EngineRun): string[] =>
   )
 
 describe('an experiment in a simulated world', () => {
-  // the programs are built for it
-  beforeAll(() => run({}), 120_000)
+  let first: EngineRun
+
+  // the programs are built for it, and it may be the first run of its process
+  beforeAll(async () => {
+    first = await run({})
+  }, 120_000)
 
   it('comes out the same for one seed on any machine, and otherwise for another', async () => {
-    const first = await run({}, 1)
     vi.stubEnv('TMPDIR', '/var/folders/elsewhere')
     onTestFinished(() => void vi.unstubAllEnvs())
-    const [again, other] = [await run({}, 1), await run({}, 2)]
+    const [again, other] = [await run({}), await run({}, 2)]
     expect(broken(first)).toEqual([])
     expect(
       first.history.filter(event => event.type === 'payment' && event.outcome === 'delivered').length,
@@ -46,7 +49,6 @@ describe('an experiment in a simulated world', () => {
   })
 
   it('is not affected by a run before it that broke off while connections were open', async () => {
-    const first = await run({})
     const { runSimulated } = await loadSimulated<typeof import('./experiment.ts')>('testnet/simulated/experiment.ts')
     const cut = runSimulated(manifestOf({}), { ...options, seed: 3, eventsMax: 3_000 })
     await expect(cut).rejects.toThrow('does not end')
