@@ -1,5 +1,6 @@
 // A vendor that takes the money and signs a refusal. It presents each payment to its auditor all the same, at once or
 // around its deadline, when the user asks the auditor to free the tokens (U3).
+import { setMaxListeners } from 'node:events'
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { identityOf } from '../../cli/shared/actor-home.ts'
@@ -32,6 +33,8 @@ export class Swindler {
   #address = ''
 
   private constructor(home: VendorHome, auditors: readonly string[], seed: number) {
+    // one for each payment that is held back
+    setMaxListeners(0, this.#ending.signal)
     this.#home = home
     this.#random = new SeededRandom(seed)
     this.#server = createServer({ identity: identityOf(home), checks: new CertificateChecks(home.roots) })
