@@ -2,6 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { AuditorWorld } from '../testing/auditor.ts'
+import { openAuditorHome } from './home.ts'
 import { TrustBook } from './trust-book.ts'
 
 it('keeps only so many users in memory, however many keys another auditor invents', async () => {
@@ -35,4 +36,21 @@ it('keeps only so many users in memory, however many keys another auditor invent
   // neither a refused block counts, nor one that does not follow from the last
   expect(book.take(next(1, 'gap')).operations).toEqual([])
   expect(() => book.take(next(0))).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
+})
+
+it('gives no credit after a start while it does not know the W that follows from its last block', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const home = openAuditorHome(world.home({ trust: { w0: 2 } }))
+  const user = await world.user(3)
+  // as if a block of another auditor came before its own, and the validators that it follows did not have that yet
+  const lagging = vi.spyOn(TrustBook.prototype, 'take').mockReturnValue({ operations: [] })
+  onTestFinished(() => lagging.mockRestore())
+  const before = await world.auditorAt(home)
+  await before.authorization((await world.buy(before, user, user.tokens.slice(0, 2))).digest)
+  await before.close()
+
+  const after = await world.auditorAt(home)
+  onTestFinished(() => after.close())
+  expect((await world.buy(after, user, user.tokens.slice(2))).said).toBe('pending')
 })

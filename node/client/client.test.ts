@@ -242,6 +242,19 @@ describe('submit', () => {
     expect((await answered).height).toBe(1)
   })
 
+  it('is sent again to validators that have dropped it without a word', async () => {
+    const { net, client } = await setUp()
+    for (const validator of net.validators) validator.script = silent
+    const answered = client.submit(publication(net))
+    const isAsked = (at: number): boolean => submitsOf(net, at).some(frame => 'answer' in frame && frame.answer)
+    await until(() => [0, 1, 2, 3].every(isAsked))
+    for (const validator of net.validators) validator.script = undefined
+    const now = performance.now.bind(performance)
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + clientSettings.repeatFirstMs)
+    onTestFinished(() => clock.mockRestore())
+    expect((await answered).height).toBe(1)
+  })
+
   it('is one submission however often it is called', async () => {
     const { net, client } = await setUp()
     const record = publication(net)
