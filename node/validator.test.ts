@@ -235,9 +235,11 @@ describe('members', () => {
     for (const { refusal } of await shownByAll(block)) expect(refusal).toBeUndefined()
     // this one is numbered ahead when the certificate dies, and is then refused
     const ahead = mallory.block('gil', [[tokens[1]!]], { number: 7, previous: 'ef'.repeat(32) })
-    await victim.hand(ahead)
+    for (const index of [0, 1, 2, 3]) await (await session('mallory', index)).hand(ahead)
     const revoked = await control.submit(authority.revocation(mallory.fingerprint))
     await until(() => !victim.session.isUp)
+    // first, since the refusal of another record in its sequence would bring it up as well
+    await shownByAll(ahead)
     const later = mallory.block('gil', [[tokens[1]!]])
     await (await net.client('auditor')).submit(later)
     for (const record of [ahead, later]) {

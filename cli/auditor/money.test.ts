@@ -466,6 +466,26 @@ describe('money', () => {
     expect(Math.max(...redeem.mock.calls.map(([answers]) => answers.length))).toBeGreaterThan(1)
   })
 
+  it('stays due over several starts while the bank is away', async () => {
+    await started()
+    const home = openAuditorHome(world.home({ withholding: 0 }))
+    const user = await world.user(3)
+    await (await world.auditorAt(home)).close()
+    const at = world.urlOf('bank')
+    world.address('bank', 'http://127.0.0.1:9')
+    for (const tokens of [user.tokens.slice(0, 1), user.tokens.slice(1)]) {
+      const auditor = await world.auditorAt(home)
+      await world.buy(auditor, user, tokens)
+      await auditor.queues.flush()
+      await auditor.close()
+    }
+    world.address('bank', at)
+    const auditor = await world.auditorAt(home)
+    opened.push(auditor)
+    await auditor.outbox.settled()
+    expect([balance(world.vendor.key.publicKey), balance(home.key.publicKey)]).toEqual([3n, 1_000_000n])
+  })
+
   it('waits for a bank that does not answer', async () => {
     await started()
     const auditor = await open({ withholding: 10_000 })

@@ -1,7 +1,8 @@
 // The outbox's worker: an order that cannot be carried out does not delay the others, and is tried again whatever
 // else arrives.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { Worker, Workers } from './worker.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { type Done, Worker, Workers } from './worker.ts'
 
 let ending: AbortController
 beforeEach(() => {
@@ -116,4 +117,13 @@ it('tries an item again at once if it was told to while the item was failing', a
   worker.start()
   await new Promise(setImmediate)
   expect(worker.open.size).toBe(0)
+})
+
+it('sends an order again after a call that failed', async () => {
+  const send = vi.fn(async (_items: unknown, done: Done) => done(1))
+  send.mockRejectedValueOnce(new MupibError('unreachable', 'the bank is away'))
+  const worker = new Worker<string>({ open: new Map([[1, 'one']]), ...quiet(), send })
+  worker.start()
+  await worker.settled()
+  expect([send.mock.calls.length, worker.open.size]).toEqual([2, 0])
 })

@@ -76,6 +76,19 @@ function giveBack(key: SigningKey, tokens: readonly LooseToken[]) {
 
 const redeem = (...answers: Uint8Array[]) => bank.redeem(answers, 'operator')
 
+/** Creates a vendor and gives the auditor 5 units. Returns a call that has the bank pay them to the vendor. */
+async function orderFor(name: string) {
+  const vendor = userKey(name)
+  await openAccount(bank, net, 'vendor', name, 0, vendor)
+  await bank.deposit(auditor, createAmount(5n), `float for ${name}`)
+  const { certificate } = await identify(net, 'auditor', 'auditor', auditorKey)
+  const payload = sha256Hex(Buffer.from(`a payment to ${name}`))
+  const heading = { network: net.ledger.network, signer: certificate.facts.fingerprint, payload, time: Date.now() }
+  const order: Transfer = { kind: 'transfer', ...heading, bank: 'bank', payee: vendor.publicKey, amount: 5n }
+  const transfer = () => bank.transfer([signStatement(order, auditorKey)], certificate)
+  return { transfer, payload, account: toHex(vendor.publicKey) }
+}
+
 describe('a bank that stops at any write', () => {
   /** Returns the store as it is after this many more writes. The next write fails, and nothing later reaches it. */
   function stoppingAfter(writes: number): Database {
@@ -135,6 +148,18 @@ describe('a bank that stops at any write', () => {
     expect((await bank.books()).check.holds).toBe(true)
   })
 
+  it('confirms a transfer only once that is on its disk, and pays it once', async () => {
+    const { transfer, account } = await orderFor('kiosk')
+    await bank.deposit(auditor, createAmount(5n), 'enough to pay twice')
+    await reopen({ database: stoppingAfter(0) })
+    await expect(transfer()).rejects.toMatchObject({ code: 'stopped' })
+    for (const state of ['paid', 'repeated']) {
+      await reopen()
+      expect((await transfer()).results).toMatchObject([{ state }])
+      expect(balanceOf(account)).toBe(5n)
+    }
+  })
+
   it('refunds a return once', async () => {
     const { key, account, tokens } = await user(10, 4)
     for (let writes = 0; writes < 2; writes++) {
@@ -189,22 +214,8 @@ describe('a bank that stops at any write', () => {
 })
 
 it('paying a vendor without a signed order is a fault of the books', async () => {
-  const stall = userKey('stall')
-  await openAccount(bank, net, 'vendor', 'stall', 0, stall)
-  await bank.deposit(auditor, createAmount(5n), 'float')
-  const { certificate } = await identify(net, 'auditor', 'auditor', auditorKey)
-  const payload = sha256Hex(Buffer.from('a payment'))
-  const order: Transfer = {
-    kind: 'transfer',
-    network: net.ledger.network,
-    signer: certificate.facts.fingerprint,
-    payload,
-    time: Date.now(),
-    bank: 'bank',
-    payee: stall.publicKey,
-    amount: 5n,
-  }
-  await bank.transfer([signStatement(order, auditorKey)], certificate)
+  const { transfer, payload } = await orderFor('stall')
+  await transfer()
   expect((await bank.books()).check.faults).toEqual([])
   const key = actorKey(actorPrefixes.transfer, auditor, payload)
   const value = database.get(key)!

@@ -376,6 +376,20 @@ describe('a channel over streams', () => {
     expect(world.served).toHaveLength(2)
   })
 
+  it('serves a payment only once that is on the vendor’s disk', async () => {
+    const world = await ready()
+    await world.pay(2)
+    const write = world.vendorDisk.write.bind(world.vendorDisk)
+    const servedAtWrite: number[] = []
+    vi.spyOn(world.vendorDisk, 'write').mockImplementation(async (...change) => {
+      await new Promise(resolve => setImmediate(resolve))
+      servedAtWrite.push(world.served.length)
+      return write(...change)
+    })
+    await world.pay(1)
+    expect([servedAtWrite[0], world.served.length]).toEqual([2, 3])
+  })
+
   it('begins each stream with hello, also if a payment was being written when it came', async () => {
     const world = await ready()
     await world.pay(2)

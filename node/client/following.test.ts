@@ -55,11 +55,12 @@ it('delivers no answer of another kind, none that a validator sends late, and no
   expect((await batch).value).toEqual({ height: 3, answers: [] })
 })
 
-it('follows another validator in place of one that answers with an error', () => {
+it.for(['answers with an error', 'goes away'])('follows another validator in place of one that %s', what => {
   const links = [0, 1, 2, 3].map(index => ({ index, send: vi.fn() })) as unknown as ValidatorLink[]
   const following = new Following(1, 1, ['publication'], contextWith(links))
   for (const link of links) following.begin(link)
   expect(links[3]!.send).not.toHaveBeenCalled()
-  following.receive(links[0]!, { id: 1, type: 'error', code: 'stopped', message: 'no', hint: undefined })
+  if (what === 'goes away') following.down(links[0]!)
+  else following.receive(links[0]!, { id: 1, type: 'error', code: 'stopped', message: 'no', hint: undefined })
   expect(links[3]!.send).toHaveBeenCalledOnce()
 })

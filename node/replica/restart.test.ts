@@ -1,7 +1,7 @@
 // Validators that stop and restart: with their store, without it, with another one's, or with a damaged one.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { limits } from '../../proto/limits.ts'
@@ -46,6 +46,36 @@ describe('a validator that was stopped', () => {
     // a quorum needs this validator's vote now
     await bank.submit(issuer.publication(1, 'ann').signed)
     expect((await net.status(3, at => at.state === 'voting')).reason).toBeUndefined()
+  })
+
+  it('no longer waits for a record that it held and that was decided meanwhile', async () => {
+    const net = await create()
+    const issuer = new Hand(net, 'bank')
+    const { signed } = issuer.publication(1, 'ann')
+    await net.start(3)
+    const raw = await RawClient.open(net, 'bank', net.validator(3))
+    await until(() => raw.session.isUp)
+    await raw.hand(signed, false)
+    await raw.close()
+    await net.stopValidator(3)
+    await net.start(0, 1, 2)
+    const bank = await net.client('bank', 3)
+    await bank.submit(signed)
+    // so many that it fetches them as a run
+    let height = 0
+    for (let count = 0; count < 10; count++) height = (await bank.submit(issuer.publication(1, 'ann').signed)).height
+    const clock = vi.spyOn(Date, 'now')
+    onTestFinished(() => clock.mockRestore())
+    await net.start(3)
+    await net.status(3, at => Number(at.height) >= height)
+    // a validator that waits for a record would call itself stalled by then
+    const stateInAMinute = (): unknown => {
+      clock.mockReturnValue(Date.now() + 60_000)
+      const { state } = net.validator(3).status()
+      clock.mockReset()
+      return state
+    }
+    await until(() => stateInAMinute() === 'voting')
   })
 
   it('goes on with records that it held, after all were stopped at once', async () => {

@@ -64,9 +64,9 @@ it('are not about records that have only just come', () => {
   decide(first)
 })
 
-it('end when the validator stops, though records still arrive', () => {
+it.for(['busy', 'idle'])('end when a validator stops that was %s, though records still arrive', state => {
   const { announcements, arriveAsWork } = setUp()
-  arriveAsWork()
+  if (state === 'busy') arriveAsWork()
   announcements.stop()
   arriveAsWork()
   expect(vi.getTimerCount()).toBe(0)
