@@ -148,6 +148,21 @@ describe('a bank that stops at any write', () => {
     expect((await bank.books()).check.holds).toBe(true)
   })
 
+  it('confirms no account, deposit or redemption that is not on its disk', async () => {
+    const { key, account, tokens } = await user(1, 1)
+    const answer = decideBlock(net.ledger, key, [pay(key, tokens[0]!)])
+    const { certificate } = await identify(net, 'vendor', 'late')
+    for (const call of [
+      () => bank.openAccount(certificate),
+      () => bank.deposit(account, createAmount(1n), 'late'),
+      () => redeem(answer),
+    ]) {
+      await reopen({ database: stoppingAfter(0) })
+      await expect(call()).rejects.toMatchObject({ code: 'stopped' })
+    }
+    await reopen()
+  })
+
   it('confirms a transfer only once that is on its disk, and pays it once', async () => {
     const { transfer, account } = await orderFor('kiosk')
     await bank.deposit(auditor, createAmount(5n), 'enough to pay twice')

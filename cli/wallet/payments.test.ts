@@ -3,15 +3,17 @@
 import * as fs from 'node:fs'
 import { type IncomingMessage, Server } from 'node:http'
 import * as path from 'node:path'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { copyStore, type LevelDatabase } from '../../node/storage/level-database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy } from '../testing/homes.ts'
 import { dyingAt, kept, PartyWorld } from '../testing/party-world.ts'
+import { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import { backUp, createWallet, restoreWallet, withWallet } from './operations.ts'
 import { Orders } from './orders.ts'
@@ -40,6 +42,26 @@ async function setUp(w0: number, timing = {}): Promise<{ world: PartyWorld; audi
 
 const newspaper = (vendor: string, price: bigint) => ({ vendor, item: 'newspaper', price })
 const tokensOf = (wallet: Wallet): unknown => wallet.balance().tokens
+
+it('a wallet sends no payment, order or return that is not on its disk', async () => {
+  const { world } = await setUp(20)
+  await world.till('kiosk')
+  const calls: Record<string, (wallet: Wallet) => Promise<unknown>> = {
+    payments: wallet => wallet.pay(newspaper('kiosk', 1n)),
+    withdrawals: wallet => wallet.withdraw(1),
+    returns: wallet => wallet.returnTokens(1),
+  }
+  const asked = [vi.spyOn(Counterparties.prototype, 'vendor'), vi.spyOn(Counterparties.prototype, 'bank')]
+  onTestFinished(() => void vi.restoreAllMocks())
+  for (const [route, call] of Object.entries(calls)) {
+    const wallet = await world.wallet(route, 2)
+    await wallet.withdraw(1)
+    vi.spyOn(wallet.book.store, 'write').mockRejectedValue(new MupibError('disk_full', 'no space'))
+    for (const spy of asked) spy.mockClear()
+    await expect(call(wallet)).rejects.toMatchObject({ code: 'disk_full' })
+    expect(asked.flatMap(({ mock }) => mock.calls.map(([, , path]) => path.split('?')[0]))).not.toContain(`/${route}`)
+  }
+})
 
 describe('a payment at the real auditor', () => {
   it('gets its receipt from a vendor that has a new key since its offer', async () => {

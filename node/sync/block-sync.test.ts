@@ -163,6 +163,14 @@ describe('catching up', () => {
     expect(follow).toHaveBeenCalledTimes(1)
   })
 
+  it('reports no progress that is not on its disk', async () => {
+    const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+    await ahead.extend([])
+    await ahead.finalize()
+    vi.spyOn(behind.home.database, 'write').mockRejectedValue(new Error('the disk is full'))
+    await expect(catchUp(behind, ahead, [request => ahead.answer(request)])).rejects.toThrow('the disk is full')
+  })
+
   it('takes any number of blocks under one certificate, in runs, and proves every record in them', async () => {
     const ahead = await TestLedger.open(genesis)
     const records = new Map([1, 700, 1_100, 2_100].map(height => [height, ahead.publication(1)]))
