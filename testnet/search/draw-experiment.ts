@@ -183,17 +183,16 @@ function withTwoBanks(random: Random, manifest: Manifest): Manifest {
   return { ...manifest, network: { ...network, banks: 2 }, faults }
 }
 
-/** Several clients have channels at once, and the till's line comes and goes while they end. */
+/** Several clients have channels at once, and one may die again and again. The till's line comes and goes. */
 function withCrowd(random: Random, manifest: Manifest): Manifest {
   const { load, faults } = manifest
   if (!load.channels || isSlowRun(manifest)) return manifest
   const channels = { ...load.channels, count: random.between(3, 6) }
   const flaky = { at: random.below(400), lasts: random.pick([200, 300]), every: 500, rate: random.pick([0.3, 0.5]) }
-  return {
-    ...manifest,
-    load: { ...load, channels },
-    faults: [...faults, { ...flaky, action: 'lostCalls', nodes: ['till'] }],
-  }
+  const added: Fault[] = [{ ...flaky, action: 'lostCalls', nodes: ['till'] }]
+  if (random.chance(0.5))
+    added.push({ at: random.below(400), lasts: 60, every: 700, action: 'killAtBoundary', nodes: ['client-2'] })
+  return { ...manifest, load: { ...load, channels }, faults: [...faults, ...added] }
 }
 
 /** Somebody's certificate expires in mid-load, and is renewed too late. */
