@@ -16,6 +16,7 @@ import { createGossip, type Gossip } from './gossip.ts'
 import type { PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { createRedialer } from './redial.ts'
+import { TimeShares } from './time-shares.ts'
 
 interface Node extends TestHost {
   gossip: Gossip
@@ -72,6 +73,12 @@ async function network(count: number): Promise<Node[]> {
   return nodes
 }
 
+/** For tests that flood for another reason. On a busy machine the sender would lose its stream, and what is queued on it. */
+function withoutTimeShares(): void {
+  const waitMs = vi.spyOn(TimeShares.prototype, 'waitMs').mockReturnValue(0)
+  onTestFinished(() => waitMs.mockRestore())
+}
+
 const openRaw = (from: Node, to: Node) => from.host.connections(to.host.peerId)[0]!.newStream(['/meshsub/1.2.0'])
 
 /** Lets `reader` stop reading once it has heard `writer`. */
@@ -91,6 +98,7 @@ async function clog(writer: Node, reader: Node): Promise<void> {
 
 describe('gossip', () => {
   it('reaches everybody on one address, a late joiner included, and survives a burst of 2,000', async () => {
+    withoutTimeShares()
     const nodes = await network(4)
     const late = await createNode(5, validators(5))
     connect(nodes, late)
@@ -138,6 +146,7 @@ describe('gossip', () => {
   })
 
   it('ignores messages while too much waits for its check, and takes them again afterwards', async () => {
+    withoutTimeShares()
     const [a, b] = (await network(2)) as [Node, Node]
     const { promise: checked, resolve } = withResolvers<'accept'>()
     const bytes = 1024 * 1024
@@ -189,6 +198,7 @@ describe('gossip', () => {
   })
 
   it('goes on publishing while one of three peers does not read', async () => {
+    withoutTimeShares()
     const [a, deaf, ...others] = (await network(4)) as [Node, Node, Node, Node]
     await stopReading(a, deaf)
     for (const node of others) node.gossip.setValidator('blocks', () => 'ignore')
