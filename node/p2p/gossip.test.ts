@@ -73,7 +73,7 @@ async function network(count: number): Promise<Node[]> {
   return nodes
 }
 
-/** For tests that flood for another reason. On a busy machine the sender would lose its stream, and what is queued on it. */
+/** For tests that flood, or that lose no message. On a busy machine the sender would lose its stream, and what is queued on it. */
 function withoutTimeShares(): void {
   const waitMs = vi.spyOn(TimeShares.prototype, 'waitMs').mockReturnValue(0)
   onTestFinished(() => waitMs.mockRestore())
@@ -125,6 +125,7 @@ describe('gossip', () => {
   }, 60_000)
 
   it('delivers what the validator of the topic accepts, and rejects cost the sender', async () => {
+    withoutTimeShares()
     const [a, b] = (await network(2)) as [Node, Node]
     b.gossip.setValidator('blocks', (_peerId, bytes) =>
       bytes[0] === 1 ? 'accept' : bytes[0] === 2 ? 'ignore' : 'reject',
@@ -176,6 +177,7 @@ describe('gossip', () => {
   })
 
   it('takes a repeated publication in silence, and skips when too much is queued', async () => {
+    withoutTimeShares()
     const [a, b] = (await network(2)) as [Node, Node]
     await until(() => {
       a.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(8)))
