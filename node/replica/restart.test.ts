@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { limits } from '../../proto/limits.ts'
+import type { SignedRecord } from '../../proto/records.ts'
 import { answerKey } from '../storage/keys.ts'
 import { openLevelDatabase } from '../storage/level-database.ts'
 import { TestNetwork } from '../testing/network.ts'
@@ -27,6 +28,16 @@ async function create(validators = 4): Promise<TestNetwork> {
 }
 
 const configOf = (net: TestNetwork, index: number): string => path.join(net.folder, `v${index}`, 'config.json')
+
+/** Starts one validator alone, hands it a record of the bank, and stops it with that record undecided. */
+async function stopHolding(net: TestNetwork, index: number, signed: SignedRecord): Promise<void> {
+  await net.start(index)
+  const raw = await RawClient.open(net, 'bank', net.validator(index))
+  await until(() => raw.session.isUp)
+  await raw.hand(signed, false)
+  await raw.close()
+  await net.stopValidator(index)
+}
 
 describe('a validator that was stopped', () => {
   it('catches up with what was decided meanwhile, in many blocks', async () => {
@@ -52,12 +63,7 @@ describe('a validator that was stopped', () => {
     const net = await create()
     const issuer = new Hand(net, 'bank')
     const { signed } = issuer.publication(1, 'ann')
-    await net.start(3)
-    const raw = await RawClient.open(net, 'bank', net.validator(3))
-    await until(() => raw.session.isUp)
-    await raw.hand(signed, false)
-    await raw.close()
-    await net.stopValidator(3)
+    await stopHolding(net, 3, signed)
     await net.start(0, 1, 2)
     const bank = await net.client('bank', 3)
     await bank.submit(signed)
@@ -80,13 +86,8 @@ describe('a validator that was stopped', () => {
 
   it('goes on with records that it held, after all were stopped at once', async () => {
     const net = await create()
-    await net.start(0)
-    const raw = await RawClient.open(net, 'bank', net.validator(0))
-    await until(() => raw.session.isUp)
     const { signed } = new Hand(net, 'bank').publication(1, 'ann')
-    await raw.hand(signed, false)
-    await raw.close()
-    await net.stopValidator(0)
+    await stopHolding(net, 0, signed)
     await net.start(0, 1, 2, 3)
     await net.reach(1)
     expect(await net.get(3, `/records/${signed.digest}`)).toMatchObject({ kind: 'publication' })
