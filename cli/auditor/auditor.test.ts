@@ -2,7 +2,6 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { MupibError } from '../../proto/errors.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import { signStatement, statementToJson, verifyStatement } from '../../proto/statements.ts'
@@ -16,6 +15,7 @@ import { createServer } from '../shared/server.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { admit, identify } from '../testing/bank.ts'
 import { altered } from '../testing/homes.ts'
+import { dyingAt, kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
 import { openAuditorHome } from './home.ts'
 import { blocksJson, trustJson } from './reports.ts'
@@ -614,27 +614,6 @@ describe('after a recovery no authorization contradicts one of the lost store', 
   })
 })
 
-/** Creates a store that remains open when its users close it. */
-const kept = (inner: Database): Database => crashing(inner, Number.POSITIVE_INFINITY, true)
-
-/** Creates a store that fails at the n-th write, before or after it is done, like a crash at this point. */
-function crashing(inner: Database, at: number, isDone: boolean): Database {
-  let writes = 0
-  return {
-    get: key => inner.get(key),
-    iterate: options => inner.iterate(options),
-    compact: range => inner.compact(range),
-    approximateSize: () => inner.approximateSize(),
-    close: async () => {},
-    async write(operations, options) {
-      writes += 1
-      const isLast = writes === at
-      if (writes < at || (isLast && isDone)) await inner.write(operations, options)
-      if (writes >= at) throw new MupibError('stopped', 'killed')
-    },
-  }
-}
-
 describe('a crash at any write', () => {
   const scenario = [2, 3, 1, 2, 4, 3, 1, 6]
   // writes before the first payment only follow the ledger
@@ -659,7 +638,7 @@ describe('a crash at any write', () => {
       const late = world.pay(user, user.tokens.slice(-1), { details: { deadline: 1 } })
       const present = (auditor: Auditor, payment = late) =>
         auditor.intake.present(world.presented(user, payment), world.vendor.certificate)
-      const first = await world.auditor({ trust }, crashing(memory, at, isDone))
+      const first = await world.auditor({ trust }, dyingAt(memory, at, isDone))
       const told = new Map<string, string>()
       void (async () => {
         for (const payment of [late, ...payments]) {

@@ -10,6 +10,7 @@ import { groupDigest, TokenHasher, verifyToken } from '../../proto/token.ts'
 import { actorPrefixes } from '../shared/store-keys.ts'
 import { openAccount } from '../testing/bank.ts'
 import { altered, keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/homes.ts'
+import { kept } from '../testing/stores.ts'
 import { Bank } from './bank.ts'
 import { openBankHome } from './home.ts'
 
@@ -34,16 +35,6 @@ async function setUp(): Promise<{ net: TestNetwork; folder: string; open(recover
     },
   }
 }
-
-/** Returns a store that remains open when the bank closes it. */
-const withoutClose = (inner: Database): Database => ({
-  get: key => inner.get(key),
-  iterate: options => inner.iterate(options),
-  compact: range => inner.compact(range),
-  approximateSize: () => inner.approximateSize(),
-  write: (operations, options) => inner.write(operations, options),
-  close: async () => {},
-})
 
 const alice = userKey('alice')
 const bob = userKey('bob')
@@ -163,7 +154,7 @@ describe('after a stop', () => {
     const memory = createMemoryDatabase()
     const copies: Database[] = []
     const copied: Database = {
-      ...withoutClose(memory),
+      ...kept(memory),
       async write(operations, options) {
         await memory.write(operations, options)
         const isPaid = ({ type, key }: WriteOp): boolean => type === 'put' && key[0] === actorPrefixes.openOrder

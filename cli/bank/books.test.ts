@@ -5,7 +5,6 @@ import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, TestLedger, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
-import { MupibError } from '../../proto/errors.ts'
 import { sha256Hex } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
@@ -17,6 +16,7 @@ import { Members } from '../shared/members.ts'
 import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import { decideBlock, identify, openAccount } from '../testing/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
+import { dyingAt } from '../testing/stores.ts'
 import { AccountStore } from './account-store.ts'
 import type { Entry } from './accounts.ts'
 import { Bank, type BankOptions } from './bank.ts'
@@ -90,24 +90,8 @@ async function orderFor(name: string) {
 }
 
 describe('a bank that stops at any write', () => {
-  /** Returns the store as it is after this many more writes. The next write fails, and nothing later reaches it. */
-  function stoppingAfter(writes: number): Database {
-    // opening the bank writes as well
-    let left = writes + 1
-    const write: Database['write'] = (ops, options) => {
-      left -= 1
-      if (left < 0) return Promise.reject(new MupibError('stopped', 'the power is gone'))
-      return database.write(ops, options)
-    }
-    return {
-      write,
-      get: key => database.get(key),
-      iterate: options => database.iterate(options),
-      compact: () => database.compact(),
-      approximateSize: () => database.approximateSize(),
-      close: () => database.close(),
-    }
-  }
+  /** Returns a store that takes the write of the bank's start and this many more. */
+  const stoppingAfter = (writes: number): Database => dyingAt(database, writes + 2, false)
 
   async function reopen(options: Partial<BankOptions> = {}): Promise<void> {
     await bank.close()

@@ -2,7 +2,6 @@
 // reputation.
 
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -23,6 +22,7 @@ import { ChannelBook } from '../channel/escrow/book.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
 import { admit, identify, openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
+import { dyingAt } from '../testing/stores.ts'
 import { Bank, type BankOptions } from './bank.ts'
 import { openBankHome } from './home.ts'
 
@@ -33,7 +33,7 @@ let bank: Bank
 const logged: { readonly kind: string; readonly [field: string]: unknown }[] = []
 
 const openBank = (options: Partial<BankOptions> = {}): Promise<Bank> =>
-  Bank.open({ home: openBankHome(folder), database: stopping, log: event => logged.push(event), ...options })
+  Bank.open({ home: openBankHome(folder), database, log: event => logged.push(event), ...options })
 
 beforeAll(async () => {
   net = await createTestNetwork()
@@ -55,28 +55,11 @@ afterAll(async () => {
 
 async function reopen(options: Partial<BankOptions> = {}): Promise<void> {
   await bank.close()
-  writesLeft = Number.POSITIVE_INFINITY
   database.crash()
   bank = await openBank(options)
 }
 
 /** Number of writes that still succeed. The next one fails, and nothing later reaches the store. */
-let writesLeft = Number.POSITIVE_INFINITY
-
-/** The store of the one bank that all tests use. */
-const stopping: Database = {
-  write: (ops, options) => {
-    writesLeft -= 1
-    if (writesLeft < 0) return Promise.reject(new MupibError('stopped', 'the power is gone'))
-    return database.write(ops, options)
-  },
-  get: key => database.get(key),
-  iterate: options => database.iterate(options),
-  compact: () => database.compact(),
-  approximateSize: () => database.approximateSize(),
-  close: () => database.close(),
-}
-
 let parties = 0
 
 interface Party extends TestChannel {
@@ -353,7 +336,8 @@ describe('a bank that stops at any write', () => {
   it('neither loses nor doubles money of a channel that opens and settles', async () => {
     for (let writes = 0, isDone = false; !isDone; writes++) {
       const party = await agree()
-      writesLeft = writes
+      // the first write is that of its start
+      await reopen({ database: dyingAt(database, writes + 2, false) })
       const went = await (async () => {
         await bank.openChannel(party)
         return bank.channels.close(party.channel, party.byVendor(6))

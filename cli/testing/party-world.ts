@@ -2,7 +2,6 @@
 // that fail. For tests.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import type { Database } from '../../node/storage/database.ts'
 import { seedOfName, type TestNetwork } from '../../node/testing/client.ts'
@@ -66,31 +65,6 @@ export async function writePartyHome(
   fs.writeFileSync(path.join(folder, 'config.json'), JSON.stringify(config))
   return folder
 }
-
-const deathMs = 40
-
-/** Returns a store whose process dies at a write. This write may still reach the disk, but no later one does. */
-export function dyingAt(database: Database, write: number, reaches: boolean): Database {
-  let writes = 0
-  return {
-    get: key => database.get(key),
-    iterate: options => database.iterate(options),
-    compact: range => database.compact(range),
-    approximateSize: () => database.approximateSize(),
-    close: async () => {},
-    async write(ops, options) {
-      writes += 1
-      if (writes < write || (writes === write && reaches)) await database.write(ops, options)
-      if (writes < write) return
-      // leave time to notice what happens before its write is on disk
-      await pause(deathMs)
-      throw new MupibError('stopped', 'killed')
-    },
-  }
-}
-
-/** Returns a store that remains open when its users close it. */
-export const kept = (database: Database): Database => dyingAt(database, Number.POSITIVE_INFINITY, true)
 
 /** What a scripted auditor does with a payment: gives an answer, sends its own authorization, or stays silent. */
 export type AuditorScript = (digest: Digest) => AnswerName | { readonly authorization: StatementJson } | 'silent'
