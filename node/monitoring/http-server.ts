@@ -1,9 +1,9 @@
 // Shared by all HTTP servers: they listen in the same way, cut off slow senders, and limit the number of connections.
-import { readFileSync } from 'node:fs'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
+import { connectionsMax } from '../connections-max.ts'
 
 /** Options for Fastify; times in milliseconds. */
 export const httpServerOptions = {
@@ -55,21 +55,6 @@ export function checkSource({ headers: { host, origin } }: FastifyRequest): void
   if (origin !== undefined && origin !== `http://${host}`)
     throw new MupibError('permission', 'this server answers to its own page only')
 }
-
-/** Returns how many files this process may have open; Infinity if the system does not say so as Linux does (proc(5)). */
-function descriptorsMax(): number {
-  try {
-    return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity)
-  } catch {
-    return Infinity
-  }
-}
-
-/**
- * Returns how many connections a server keeps. Strangers must not use up the process's descriptors: the store, libp2p
- * and its own calls need some too, and a store that gets none ends the process.
- */
-export const connectionsMax = (): number => Math.min(4_096, Math.floor(descriptorsMax() / 4))
 
 /** How fast a server discards the bodies of all requests that it has answered without reading them. */
 const discardedBytesPerMs = 4_000
