@@ -1,10 +1,19 @@
-// A stranger with plain sockets.
+// A stranger with plain sockets, and more peers than there is room for.
 import { once } from 'node:events'
 import net from 'node:net'
-import { expect, it } from 'vitest'
-import { portOf, startHost, stopAfter, until } from '../testing/p2p.ts'
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import * as machine from '../connections-max.ts'
+import { admit, createTestHost, peerIdOf, portOf, startHost, stopAfter, until } from '../testing/p2p.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
+
+function allowConnections(most: number): void {
+  const connectionsMax = vi.spyOn(machine, 'connectionsMax').mockReturnValue(most)
+  onTestFinished(() => connectionsMax.mockRestore())
+}
+
+// so that no test depends on this machine's limit
+beforeEach(() => allowConnections(4_096))
 
 async function open(victim: Host, localAddress = '127.0.0.1'): Promise<net.Socket> {
   const port = portOf(victim)
@@ -60,4 +69,41 @@ it('a connection that its peer closes without reading the rest is closed here to
   theirs.write(new Uint8Array(32 * 1024 * 1024))
   ours.end()
   await until(() => theirs.destroyed, 5_000)
+})
+
+describe('a host with few file descriptors', () => {
+  beforeEach(() => allowConnections(4))
+
+  it('keeps few strangers', async () => {
+    const victim = await startHost(1)
+    const silent = [await open(victim), await open(victim)]
+    await until(() => silent[1]!.closed, networkLimits.upgradeTimeoutMs / 2)
+    expect(silent[0]!.closed).toBe(false)
+  })
+
+  it('refuses a client too many until another leaves, but neither a validator nor a client that it counts already', async () => {
+    const admitted = admit({ 1: 'validator', 2: 'bank', 3: 'auditor', 4: 'auditor', 5: 'validator' })
+    const { host: victim, events } = await createTestHost(1, admitted)
+    await victim.start()
+    const connect = async (number: number): Promise<Host> => {
+      const { host } = await createTestHost(number, admitted)
+      await host.start()
+      // the dialling side may or may not finish its handshake before it is refused
+      await host.dial(victim.peerId, victim.multiaddrs()).catch(() => {})
+      return host
+    }
+    const former = await connect(2)
+    await connect(3)
+    await connect(4)
+    await until(() => events.some(({ kind }) => kind === 'peer_refused'))
+    const restarted = await connect(2)
+    await until(() => !former.isConnected(victim.peerId))
+    const validator = await connect(5)
+    await until(() => victim.isConnected(validator.peerId))
+    expect(victim.connectedPeers()).toEqual([2, 3, 5].map(peerIdOf))
+    await Promise.all([restarted.stop(), validator.stop()])
+    await until(() => victim.connectedPeers().length === 1)
+    await connect(4)
+    await until(() => victim.isConnected(peerIdOf(4)))
+  })
 })

@@ -38,12 +38,17 @@ export function guardSocket(connection: MultiaddrConnection): void {
  */
 export class Strangers {
   readonly #addresses = new Map<MultiaddrConnection, string | undefined>()
+  readonly #most: number
+
+  constructor(most: number) {
+    this.#most = most
+  }
 
   add(connection: MultiaddrConnection): void {
     const own = connection.remoteAddr.getComponents()[0]?.value
     this.#addresses.set(connection, own)
     connection.addEventListener('close', () => this.delete(connection))
-    if (this.#addresses.size <= networkLimits.pendingConnections) return
+    if (this.#addresses.size <= this.#most) return
     const byAddress = new Map<string | undefined, MultiaddrConnection[]>()
     for (const [each, address] of this.#addresses) {
       const same = byAddress.get(address)

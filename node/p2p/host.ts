@@ -13,6 +13,7 @@ import { createLibp2p } from 'libp2p'
 import { concatBytes } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { connectionsMax } from '../connections-max.ts'
 import { MuxerGuard } from './guarded-muxer.ts'
 import { guardSocket, Strangers } from './guarded-sockets.ts'
 import { withJoinedWrites } from './joined-writes.ts'
@@ -110,9 +111,10 @@ function createNode(
   options: HostOptions,
   privateKey: PrivateKey,
   isRefused: (peerId: PeerId) => boolean,
+  hasRoom: (peerId: PeerId) => boolean,
 ): Promise<Libp2p> {
   const guard = new MuxerGuard()
-  const strangers = new Strangers()
+  const strangers = new Strangers(Math.min(networkLimits.pendingConnections, connectionsMax() / 4))
   return createLibp2p({
     start: false,
     privateKey,
@@ -148,7 +150,8 @@ function createNode(
       ),
     ],
     connectionManager: {
-      maxConnections: networkLimits.connections,
+      // it would refuse validators too; `hasRoom` comes first
+      maxConnections: 2 * networkLimits.peers,
       // `strangers` makes room before this is reached
       maxIncomingPendingConnections: 2 * networkLimits.pendingConnections,
       inboundConnectionThreshold: networkLimits.connectionsPerSecond,
@@ -180,7 +183,7 @@ function createNode(
       denyInboundEncryptedConnection: isRefused,
       denyInboundUpgradedConnection(peerId, connection) {
         strangers.delete(connection)
-        return isRefused(peerId)
+        return isRefused(peerId) || !hasRoom(peerId)
       },
       denyOutboundEncryptedConnection: isRefused,
       denyOutboundUpgradedConnection: isRefused,
@@ -307,8 +310,16 @@ export async function createHost(options: HostOptions): Promise<Host> {
   // libp2p would derive the public key in JavaScript, which takes 50 ms at a start
   const { publicKey } = signingKeyFromSeed(options.privateKey)
   const privateKey = privateKeyFromRaw(concatBytes(options.privateKey, publicKey))
-  const node = await createNode(options, privateKey, isRefused)
   const connections = new Connections(log)
+  const peersMax = Math.min(networkLimits.peers, Math.ceil(connectionsMax() / 2))
+  const hasRoom = (peerId: PeerId): boolean => {
+    const id = peerId.toString()
+    // a peer's new connection replaces its old one
+    if (connections.peers().length < peersMax || connections.has(id) || roleOf(id) === 'validator') return true
+    log({ kind: 'peer_refused', peerId: id, reason: `${peersMax} peers are connected already` })
+    return false
+  }
+  const node = await createNode(options, privateKey, isRefused, hasRoom)
   node.addEventListener('connection:open', event => connections.opened(event.detail))
   node.addEventListener('connection:close', event => connections.closed(event.detail))
 

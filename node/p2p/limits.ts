@@ -7,9 +7,9 @@ const KiB = 1024
 const MiB = 1024 * KiB
 
 export const networkLimits = {
-  /** Connections of all peers together. */
-  connections: 2_048,
-  /** Inbound connections whose peer is not identified yet. */
+  /** Connected peers at which only validators get in. Fewer if the process has few file descriptors. */
+  peers: 2_048,
+  /** Inbound connections whose peer is not identified yet; also fewer with few descriptors. */
   pendingConnections: 256,
   /** New inbound connections per second from one address; a whole local network shares one. */
   connectionsPerSecond: 2_048,
