@@ -82,7 +82,9 @@ export function drawExperiment(seed: number): Manifest {
   const load = { ...manifest.load, swindles: isSwindled ? 0.3 : 0 }
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
   const plain = { ...manifest, load, faults }
-  return twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
+  const twisted = twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
+  // not one of the twists, because most schedules have no channels
+  return seed % 20 === 1 ? withCrowd(new Random(seed).fork(87), twisted) : twisted
 }
 
 /** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
@@ -93,7 +95,6 @@ const twists = [
   { isOf: (seed: number) => seed % 10 === 0, stream: 83, add: withRestores },
   { isOf: (seed: number) => seed % 10 === 7, stream: 82, add: withExpiry },
   { isOf: (seed: number) => seed % 10 === 2, stream: 84, add: withTwoBanks },
-  { isOf: (seed: number) => seed % 20 === 1, stream: 87, add: withCrowd },
 ]
 
 /** From this seed on, every schedule has two twists. */
