@@ -2,6 +2,7 @@
 // reputation.
 
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -22,7 +23,7 @@ import { ChannelBook } from '../channel/escrow/book.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
 import { admit, identify, openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
-import { dyingAt } from '../testing/stores.ts'
+import { dyingAt, kept } from '../testing/stores.ts'
 import { Bank, type BankOptions } from './bank.ts'
 import { openBankHome } from './home.ts'
 
@@ -32,8 +33,12 @@ const database: MemoryDatabase = createMemoryDatabase()
 let bank: Bank
 const logged: { readonly kind: string; readonly [field: string]: unknown }[] = []
 
+/** Where the bank's writes go. A test changes it while the bank runs, because a start has no fixed number of writes. */
+let disk: Database = database
+const store: Database = { ...kept(database), write: (ops, options) => disk.write(ops, options) }
+
 const openBank = (options: Partial<BankOptions> = {}): Promise<Bank> =>
-  Bank.open({ home: openBankHome(folder), database, log: event => logged.push(event), ...options })
+  Bank.open({ home: openBankHome(folder), database: store, log: event => logged.push(event), ...options })
 
 beforeAll(async () => {
   net = await createTestNetwork()
@@ -55,11 +60,11 @@ afterAll(async () => {
 
 async function reopen(options: Partial<BankOptions> = {}): Promise<void> {
   await bank.close()
+  disk = database
   database.crash()
   bank = await openBank(options)
 }
 
-/** Number of writes that still succeed. The next one fails, and nothing later reaches the store. */
 let parties = 0
 
 interface Party extends TestChannel {
@@ -336,8 +341,7 @@ describe('a bank that stops at any write', () => {
   it('neither loses nor doubles money of a channel that opens and settles', async () => {
     for (let writes = 0, isDone = false; !isDone; writes++) {
       const party = await agree()
-      // the first write is that of its start
-      await reopen({ database: dyingAt(database, writes + 2, false) })
+      disk = dyingAt(database, writes + 1, false)
       const went = await (async () => {
         await bank.openChannel(party)
         return bank.channels.close(party.channel, party.byVendor(6))
@@ -457,6 +461,10 @@ describe('reputation', () => {
       await expect(
         bank.reportMisconduct({ ...evidence, terms: { ...party.terms, ...change } }, party.vendor.publicKey),
       ).rejects.toMatchObject({ code })
+    // a vendor that is answered does not report it again
+    disk = dyingAt(database, 1, false)
+    await expect(bank.reportMisconduct(evidence, party.vendor.publicKey)).rejects.toMatchObject({ code: 'stopped' })
+    await reopen()
     expect(await bank.reportMisconduct(evidence, party.vendor.publicKey)).toMatchObject({
       reputation: 50,
       findings: [{ kind: 'conflicting_payments' }],

@@ -44,14 +44,16 @@ async function setUp(w0: number, timing = {}): Promise<{ world: PartyWorld; audi
 const newspaper = (vendor: string, price: bigint) => ({ vendor, item: 'newspaper', price })
 const tokensOf = (wallet: Wallet): unknown => wallet.balance().tokens
 
+/** What a wallet can begin, by the route that it calls. */
+const calls: Record<string, (wallet: Wallet) => Promise<unknown>> = {
+  payments: wallet => wallet.pay(newspaper('kiosk', 1n)),
+  withdrawals: wallet => wallet.withdraw(1),
+  returns: wallet => wallet.returnTokens(1),
+}
+
 it('a wallet sends no payment, order or return that is not on its disk', async () => {
   const { world } = await setUp(20)
   await world.till('kiosk')
-  const calls: Record<string, (wallet: Wallet) => Promise<unknown>> = {
-    payments: wallet => wallet.pay(newspaper('kiosk', 1n)),
-    withdrawals: wallet => wallet.withdraw(1),
-    returns: wallet => wallet.returnTokens(1),
-  }
   const asked = [vi.spyOn(Counterparties.prototype, 'vendor'), vi.spyOn(Counterparties.prototype, 'bank')]
   onTestFinished(() => void vi.restoreAllMocks())
   for (const [route, call] of Object.entries(calls)) {
@@ -61,6 +63,18 @@ it('a wallet sends no payment, order or return that is not on its disk', async (
     for (const spy of asked) spy.mockClear()
     await expect(call(wallet)).rejects.toMatchObject({ code: 'disk_full' })
     expect(asked.flatMap(({ mock }) => mock.calls.map(([, , path]) => path.split('?')[0]))).not.toContain(`/${route}`)
+  }
+})
+
+it('a wallet reports no outcome that is not on its disk', async () => {
+  const { world } = await setUp(20)
+  await world.till('kiosk')
+  for (const [name, call] of Object.entries(calls)) {
+    // a withdrawal has two writes, and so has each of these
+    const wallet = await world.wallet(name, 2, {}, dyingAt(createMemoryDatabase(), 4, false))
+    await wallet.withdraw(1)
+    const outcome = await call(wallet).catch(problem => ({ problem }))
+    expect([outcome].flat(), name).toMatchObject([{ problem: { code: 'stopped' } }])
   }
 })
 
