@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
-import type { FastifyInstance } from 'fastify'
-import { expect, it, onTestFinished } from 'vitest'
+import Fastify, { type FastifyInstance } from 'fastify'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAfter, until } from '../testing/p2p.ts'
 import { startScript } from '../testing/scripts.ts'
 import { boundConnections, isLoopback, listenAt } from './http-server.ts'
@@ -107,4 +107,12 @@ it('writes an IPv6 address in brackets, as a URL needs it', async () => {
   // not every machine has IPv6
   const server = { listen: async () => {}, server: { address: () => ({ port: 4100 }) } } as unknown as FastifyInstance
   expect(await listenAt(server, { host: '::1', port: 0 })).toBe('http://[::1]:4100')
+})
+
+it('never gives Fastify the name localhost, for which it would start a second server without limits', async () => {
+  const server = Fastify()
+  onTestFinished(() => server.close())
+  const listen = vi.spyOn(server, 'listen')
+  await listenAt(server, { host: 'localhost', port: 0 })
+  expect(listen.mock.calls).toMatchObject([[{ host: '127.0.0.1' }]])
 })

@@ -18,9 +18,10 @@ export const httpServerOptions = {
 
 /** Listens and returns the server's URL. Throws `port_taken`, `permission`, or else the system's own error. */
 export async function listenAt(server: FastifyInstance, address: { host: string; port: number }): Promise<string> {
-  const { host } = address
+  // Fastify would start a second server for the name's other address, and none of our limits would apply there.
+  const host = address.host === 'localhost' ? '127.0.0.1' : address.host
   try {
-    await server.listen(address)
+    await server.listen({ ...address, host })
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
     const where = `${host}:${address.port}`
