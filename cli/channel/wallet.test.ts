@@ -6,6 +6,7 @@ import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import * as p2p from '../../node/p2p/host.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -746,6 +747,17 @@ describe('a channel of a wallet', () => {
     // also when it is too late for new terms like these
     vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 3_590_000)
     expect(await offers[3]!()).toEqual(signatures[3])
+  })
+
+  it('lets its client connect to the vendor only as long as it can still be opened', async () => {
+    const createHost = vi.spyOn(p2p, 'createHost')
+    const pair = await Pair.start()
+    await (await (await offering(pair))())()
+    const { isAdmitted } = createHost.mock.lastCall![0]
+    const client = p2p.peerIdFromPublicKey(openWalletHome(pair.dir).key.publicKey)
+    expect(isAdmitted(client)).toBe('user')
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 600_000)
+    expect(isAdmitted(client)).toBeUndefined()
   })
 
   it('is refused by a vendor on terms that it does not offer, and then takes no room', async () => {

@@ -81,29 +81,47 @@ describe('a host with few file descriptors', () => {
     expect(silent[0]!.closed).toBe(false)
   })
 
-  it('refuses a client too many until another leaves, but neither a validator nor a client that it counts already', async () => {
-    const admitted = admit({ 1: 'validator', 2: 'bank', 3: 'auditor', 4: 'auditor', 5: 'validator' })
+  /** Starts a host whose two places are taken by numbers 2 and 3. */
+  async function full() {
+    const admitted = admit({ 1: 'validator', 2: 'bank', 3: 'auditor', 4: 'auditor', 5: 'validator', 6: 'authority' })
     const { host: victim, events } = await createTestHost(1, admitted)
     await victim.start()
     const connect = async (number: number): Promise<Host> => {
       const { host } = await createTestHost(number, admitted)
       await host.start()
+      const told = events.length
       // the dialling side may or may not finish its handshake before it is refused
       await host.dial(victim.peerId, victim.multiaddrs()).catch(() => {})
+      await until(
+        () => victim.isConnected(host.peerId) || events.slice(told).some(({ kind }) => kind === 'peer_refused'),
+      )
       return host
     }
-    const former = await connect(2)
-    await connect(3)
+    const has = (numbers: number[]) => until(() => `${victim.connectedPeers()}` === `${numbers.map(peerIdOf)}`)
+    return { admitted, connect, has, first: await connect(2), second: await connect(3), victim }
+  }
+
+  it('refuses a client too many until another leaves, but neither a validator nor the authority', async () => {
+    const { connect, has, first } = await full()
+    for (const number of [4, 5, 6]) await connect(number)
+    await has([2, 3, 5, 6])
+    await first.stop()
+    await has([3, 5, 6])
     await connect(4)
-    await until(() => events.some(({ kind }) => kind === 'peer_refused'))
-    const restarted = await connect(2)
-    await until(() => !former.isConnected(victim.peerId))
-    const validator = await connect(5)
-    await until(() => victim.isConnected(validator.peerId))
-    expect(victim.connectedPeers()).toEqual([2, 3, 5].map(peerIdOf))
-    await Promise.all([restarted.stop(), validator.stop()])
-    await until(() => victim.connectedPeers().length === 1)
+    await has([3, 5, 6, 4])
+  })
+
+  it('takes a new connection of a client in place of its old one', async () => {
+    const { connect, has, first, victim } = await full()
+    await connect(2)
+    await until(() => !first.isConnected(victim.peerId))
+    await has([2, 3])
+  })
+
+  it('gives the place of a client that is no longer admitted to another', async () => {
+    const { admitted, connect, has, second } = await full()
+    admitted.delete(second.peerId)
     await connect(4)
-    await until(() => victim.isConnected(peerIdOf(4)))
+    await has([2, 4])
   })
 })

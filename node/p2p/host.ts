@@ -19,6 +19,7 @@ import { guardSocket, Strangers } from './guarded-sockets.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
 import { noiseCrypto } from './noise-crypto.ts'
+import { Places } from './places.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
 
 /** `user` and `vendor` are the two ends of a channel; they are peers only of each other. */
@@ -151,7 +152,7 @@ function createNode(
     ],
     connectionManager: {
       // it would refuse validators too; `hasRoom` comes first
-      maxConnections: 2 * networkLimits.peers,
+      maxConnections: 2 * networkLimits.clients,
       // `strangers` makes room before this is reached
       maxIncomingPendingConnections: 2 * networkLimits.pendingConnections,
       inboundConnectionThreshold: networkLimits.connectionsPerSecond,
@@ -311,12 +312,16 @@ export async function createHost(options: HostOptions): Promise<Host> {
   const { publicKey } = signingKeyFromSeed(options.privateKey)
   const privateKey = privateKeyFromRaw(concatBytes(options.privateKey, publicKey))
   const connections = new Connections(log)
-  const peersMax = Math.min(networkLimits.peers, Math.ceil(connectionsMax() / 2))
+  const dropPeer = (peerId: string, reason: string): void => {
+    const open = connections.of(peerId)
+    if (open.length > 0) log({ kind: 'peer_dropped', peerId, reason })
+    for (const connection of open) connection.abort(new Error(reason))
+  }
+  const places = new Places({ roleOf, dropPeer }, Math.min(networkLimits.clients, connectionsMax() / 2))
+  connections.listen(places)
   const hasRoom = (peerId: PeerId): boolean => {
-    const id = peerId.toString()
-    // a peer's new connection replaces its old one
-    if (connections.peers().length < peersMax || connections.has(id) || roleOf(id) === 'validator') return true
-    log({ kind: 'peer_refused', peerId: id, reason: `${peersMax} peers are connected already` })
+    if (places.hasRoomFor(peerId.toString())) return true
+    log({ kind: 'peer_refused', peerId: peerId.toString(), reason: 'too many clients are connected' })
     return false
   }
   const node = await createNode(options, privateKey, isRefused, hasRoom)
@@ -377,11 +382,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
       log({ kind: 'peer_penalized', peerId, points, reason })
       if (score.penalize(peerId, points, reason) === 'disconnect') host.dropPeer(peerId, reason)
     },
-    dropPeer(peerId, reason) {
-      const open = connections.of(peerId)
-      if (open.length > 0) log({ kind: 'peer_dropped', peerId, reason })
-      for (const connection of open) connection.abort(new Error(reason))
-    },
+    dropPeer,
     async start() {
       try {
         await node.start()

@@ -7,8 +7,10 @@ const KiB = 1024
 const MiB = 1024 * KiB
 
 export const networkLimits = {
-  /** Connected peers at which only validators get in. Fewer if the process has few file descriptors. */
-  peers: 2_048,
+  /** Connected peers besides validators and the authority. Fewer if the process has few file descriptors. */
+  clients: 2_048,
+  /** Time between two searches of a full host for clients that are no longer admitted. */
+  placesSweepMs: 1_000,
   /** Inbound connections whose peer is not identified yet; also fewer with few descriptors. */
   pendingConnections: 256,
   /** New inbound connections per second from one address; a whole local network shares one. */

@@ -1,0 +1,42 @@
+// Limits how many clients a host has, so that they cannot use up its file descriptors.
+import type { Host, PeerRole } from './host.ts'
+import { networkLimits } from './limits.ts'
+
+/** These always get in: the network needs its validators, and the authority revokes whoever takes the places. */
+const isClient = (role: PeerRole | undefined): boolean => role !== 'validator' && role !== 'authority'
+
+export class Places {
+  readonly #host: Pick<Host, 'roleOf' | 'dropPeer'>
+  readonly #most: number
+  readonly #taken = new Set<string>()
+  #sweptAt = Number.NEGATIVE_INFINITY
+
+  constructor(host: Pick<Host, 'roleOf' | 'dropPeer'>, most: number) {
+    this.#host = host
+    this.#most = most
+  }
+
+  /** Returns whether an admitted peer may connect. Its new connection replaces its old one, and needs no second place. */
+  hasRoomFor(peerId: string): boolean {
+    if (this.#taken.has(peerId) || !isClient(this.#host.roleOf(peerId))) return true
+    if (this.#taken.size >= this.#most) this.#dropFormer()
+    return this.#taken.size < this.#most
+  }
+
+  readonly onConnect = (peerId: string): void => {
+    if (isClient(this.#host.roleOf(peerId))) this.#taken.add(peerId)
+  }
+
+  readonly onDisconnect = (peerId: string): void => void this.#taken.delete(peerId)
+
+  /** Nobody tells a host that a certificate has expired or a channel has ended, and a silent peer is never checked again. */
+  #dropFormer(): void {
+    if (performance.now() - this.#sweptAt < networkLimits.placesSweepMs) return
+    this.#sweptAt = performance.now()
+    for (const peerId of this.#taken) {
+      if (this.#host.roleOf(peerId) !== undefined) continue
+      this.#taken.delete(peerId)
+      this.#host.dropPeer(peerId, 'no longer admitted')
+    }
+  }
+}
