@@ -12,7 +12,15 @@ function descriptorsMax(): number {
 }
 
 /**
- * Returns how many connections an HTTP server keeps: a quarter of the process's descriptors, up to 4,096. The limits of
- * libp2p and of a till's own calls are parts of this number, so that all of them together leave some to the store.
+ * Returns how many connections an HTTP server keeps: a quarter of the process's descriptors, up to 4,096. libp2p's clients
+ * get half as many and its strangers a quarter. With two kinds of calls (`callsMax`), that leaves 5/16 to everything else.
  */
 export const connectionsMax = (): number => Math.min(4_096, Math.floor(descriptorsMax() / 4))
+
+/**
+ * Returns how many calls of one kind may be open at each of so many services. Together they get an eighth of the
+ * descriptors, in fixed parts, so that a silent service holds up only the calls to itself. A service takes 1,024 of one
+ * caller at most.
+ */
+export const callsMax = (services: number): number =>
+  Math.max(2, Math.min(1_024, Math.floor(descriptorsMax() / 8 / services)))

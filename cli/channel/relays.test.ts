@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
+import * as machine from '../../node/connections-max.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
@@ -19,12 +20,17 @@ import { WalletChannels } from './wallet-channels.ts'
 const relay = { name: 'auditor', role: 'auditor' } as const
 
 /** Returns a vendor's way to the ledger, through an auditor whose news are what `page` returns. */
-async function hearing(page: () => object | null, ending = new AbortController().signal): Promise<ChannelLedger> {
+async function hearing(
+  page: () => object | null,
+  ending = new AbortController().signal,
+  status: () => unknown = page,
+): Promise<ChannelLedger> {
   const world = await PartyWorld.start()
   onTestFinished(() => world.close())
   const auditor = openAuditorHome(writeHome(world.net, 'auditor'))
   const server = createServer({ identity: identityOf(auditor), checks: new CertificateChecks(auditor.roots) })
   server.get('/channels', { config: { access: ['vendor'] } }, page)
+  server.get('/channels/:channel', { config: { access: ['vendor'] } }, status)
   await world.serve('auditor', server)
   const vendor = openVendorHome(await writePartyHome(world.net, 'vendor', 'kiosk', {}))
   return new ChannelLedger(vendor, 'bank', ['auditor'], ending)
@@ -79,6 +85,23 @@ it('refuses news that are none, and waits for no relay with a claim once it was 
   ending.abort()
   const { channel, terms } = testChannel().client
   await expect(ledger.close(channel, terms, { form: 'settle' })).rejects.toMatchObject({ code: 'stopped' })
+})
+
+it('has only so many calls open at a silent relay, and still asks it for news and others for anything', async () => {
+  const callsMax = vi.spyOn(machine, 'callsMax').mockImplementation(services => 8 / services)
+  onTestFinished(() => callsMax.mockRestore())
+  const ending = new AbortController()
+  let open = 0
+  const silent = (): Promise<never> => new Promise(() => void open++)
+  const ledger = await hearing(() => ({ height: 1, channels: [] }), ending.signal, silent)
+  const { channel } = testChannel().client
+  const calls = Promise.allSettled(Array.from({ length: 10 }, () => ledger.status(channel, relay)))
+  await vi.waitUntil(() => open >= 4, { timeout: 10_000 })
+  expect(await ledger.news(relay, 0)).toMatchObject({ height: 1 })
+  await expect(ledger.status(channel, { name: 'bank', role: 'bank' })).rejects.toMatchObject({ code: 'not_found' })
+  expect(open).toBe(4)
+  ending.abort()
+  expect(await calls).toMatchObject(Array(10).fill({ reason: { code: 'stopped' } }))
 })
 
 it('a client whose bank and auditor are away hears another auditor under its admitted new key', async () => {

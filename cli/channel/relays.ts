@@ -1,5 +1,7 @@
 // How parties of channels reach the ledger: banks and auditors submit what they signed. None of these is trusted:
 // every status comes with the validators' certificate and is checked against genesis.
+import { callsMax } from '../../node/connections-max.ts'
+import { TurnOfEach } from '../../node/turn.ts'
 import { fromHex, toHex } from '../../proto/bytes.ts'
 import { type ChannelClaim, encodeClaim } from '../../proto/channel/claims.ts'
 import { encodeMisconduct, type Misconduct } from '../../proto/channel/misconduct.ts'
@@ -45,6 +47,8 @@ export interface Reputation {
   readonly findings: readonly unknown[]
 }
 
+type Method = 'GET' | 'POST'
+
 interface ChannelReply {
   readonly answer?: unknown
   readonly answers?: Readonly<Record<string, unknown>>
@@ -79,6 +83,8 @@ export class ChannelLedger {
   readonly #keys: readonly Uint8Array[]
   readonly #ending: AbortSignal
   readonly #news: MemberNews | undefined
+  /** By the relay's name. Clients can make all their channels end at once, and each claim takes a connection. */
+  readonly #calls: TurnOfEach<string>
 
   /** `auditors` submit records like the bank does. Calls throw `stopped` once `ending` is aborted. */
   constructor(home: PartyHome, bank: string, auditors: readonly string[], ending: AbortSignal, news?: MemberNews) {
@@ -89,6 +95,7 @@ export class ChannelLedger {
     this.#checks = new CertificateChecks(home.roots, home.members)
     this.#keys = validatorKeys(home.genesis)
     this.#ending = ending
+    this.#calls = new TurnOfEach(callsMax(1 + auditors.length))
   }
 
   /** Returns the bank that holds a channel's money. The party may have moved to another one since. */
@@ -101,9 +108,13 @@ export class ChannelLedger {
     return [this.bankOf(terms), ...this.#auditors]
   }
 
-  async #call<T>(
+  #call<T>(relay: Relay, method: Method, path: string, body?: unknown, signal = this.#ending): Promise<T> {
+    return this.#calls.run(relay.name, () => this.#callAtOnce(relay, method, path, body, signal))
+  }
+
+  async #callAtOnce<T>(
     { name, role }: Relay,
-    method: 'GET' | 'POST',
+    method: Method,
     path: string,
     body?: unknown,
     signal = this.#ending,
@@ -199,11 +210,11 @@ export class ChannelLedger {
   /** Returns what happened to the caller's channels above a height. If nothing did, waits for about half a minute. */
   async news(relay: Relay, after: number): Promise<ChannelNews> {
     const askedAt = performance.now()
-    const reply = await this.#call<{ readonly height?: unknown; readonly channels?: readonly (ChannelReply | null)[] }>(
-      relay,
-      'GET',
-      `/channels?after=${after}&wait=1`,
-    )
+    // a close that must be contested is heard however many claims wait
+    const reply = await this.#callAtOnce<{
+      readonly height?: unknown
+      readonly channels?: readonly (ChannelReply | null)[]
+    }>(relay, 'GET', `/channels?after=${after}&wait=1`)
     if (!Number.isSafeInteger(reply.height) || !Array.isArray(reply.channels))
       throw new MupibError('malformed', `${relay.name} does not tell of channels`)
     if (reply.channels.length > newsMax)
