@@ -778,7 +778,7 @@ describe('a channel of a wallet', () => {
     for (let unit = 3n; unit < 20n; unit++)
       await expect(offer({ unit }, home.key)).rejects.toMatchObject({ code: 'bad_signature' })
     const crowd = Array(1_000).fill({ terms, state: undefined })
-    expect(() => checkRoom(crowd, home.key.publicKey)).toThrow('too many channels wait')
+    expect(() => checkRoom(crowd, home.key.publicKey, 60_000)).toThrow('too many channels wait')
 
     // the proof of one channel opens no other, and a bank cannot answer with it either
     await offer({ unit: 3n })
