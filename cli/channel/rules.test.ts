@@ -288,7 +288,10 @@ describe('a vendor', () => {
     expect(greet({ signature: new Uint8Array(64) })).toEqual(['bad_signature'])
     expect(greet({ commitment: new Uint8Array(0) })).toEqual(['bad_lock'])
     const other = forged(channel, start, { item: 'ab'.repeat(32) })
-    expect(greet(other, pairOf())).toEqual(['conflict'])
+    const caught = pairOf()
+    expect(greet(other, caught)).toEqual(['conflict'])
+    const again = { type: 'hello', channel: client.channel, start: other, made: 0, served: 0 } as const
+    expect(types(caught.tellVendor({ type: 'hello', message: again }))).toEqual(['send'])
     expect(greet({ item: other.item }, pairOf())).toEqual(['bad_signature'])
     const message = {
       type: 'hello',

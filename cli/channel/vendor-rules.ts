@@ -309,6 +309,8 @@ function badLock(context: VendorContext, state: VendorState, taken: readonly Pay
 function conflict(context: VendorContext, state: VendorState, known: Payment, other: Payment): VendorStep {
   if (!verifyPaymentSignature(other, context.terms.client, context.check))
     return still(state, refused(other.index, 'bad_signature'))
+  // more evidence changes nothing, and would cost a write and a report each time
+  if (state.phase === 'stopped') return still(state, refused(other.index, 'conflict'))
   const step = caught(context, state, { kind: 'conflicting_payments', first: known, second: other }, [])
   return { ...step, effects: [...step.effects, refused(other.index, 'conflict')] }
 }
