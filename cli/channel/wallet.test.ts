@@ -110,7 +110,9 @@ class Pair {
 }
 
 /** Drafts channels of alice that the kiosk may accept. Each is offered when its function is called. */
-async function offering(pair: Pair): Promise<(openWithinMs?: number) => Promise<() => Promise<Uint8Array>>> {
+async function offering(
+  pair: Pair,
+): Promise<(openWithinMs?: number) => Promise<(signature?: Uint8Array) => Promise<Uint8Array>>> {
   const { key, certificate, network, members } = openWalletHome(pair.dir)
   const vendor = (await identify(pair.world.net, 'vendor', 'kiosk')).key.publicKey
   const store = new ChannelStore(createMemoryDatabase())
@@ -121,7 +123,8 @@ async function offering(pair: Pair): Promise<(openWithinMs?: number) => Promise<
     const options = { network, bank, vendor, suite: 'schnorr', unit: 2n, paymentsMax: 10, ...times } as const
     const place = { name: 'kiosk', url: '' }
     const { channel, terms } = await draftChannel(store, options, key.publicKey, place)
-    return () => pair.till.channels!.accept(certificate.facts, terms, signChannel(channel, 'client', key))
+    return (signature = signChannel(channel, 'client', key)) =>
+      pair.till.channels!.accept(certificate.facts, terms, signature)
   }
 }
 
@@ -804,6 +807,27 @@ describe('a channel of a wallet', () => {
     const outcomes = await Promise.allSettled(offers.map(each => each()))
     expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(16)
     expect(await pair.till.channels!.list()).toHaveLength(16)
+  })
+
+  it('keeps its place while it is being written, although a bad copy of its offer is refused', async () => {
+    const pair = await Pair.start()
+    const offer = await offering(pair)
+    const [first, last, ...others] = await Promise.all(Array.from({ length: 17 }, () => offer()))
+    for (const each of others) await each()
+    const { promise: written, resolve: write } = withResolvers()
+    const { create } = ChannelStore.prototype
+    const held = vi.spyOn(ChannelStore.prototype, 'create').mockImplementationOnce(function (
+      this: ChannelStore,
+      stored,
+    ) {
+      return written.then(() => create.call(this, stored))
+    })
+    const copies = Promise.allSettled([first!(), first!(new Uint8Array(64))])
+    await vi.waitUntil(() => held.mock.calls.length > 0)
+    const refusal = await last!().catch(error => error)
+    write()
+    expect(await copies).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'bad_signature' } }])
+    expect(refusal).toMatchObject({ code: 'rate_limited' })
   })
 
   it('locks its money for no longer than an hour after a close, unless its user accepts that', async () => {
