@@ -26,7 +26,7 @@ import { CertificateChecks } from '../shared/identity.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { Budget } from '../shared/shares.ts'
-import { atMost } from '../shared/timers.ts'
+import * as timers from '../shared/timers.ts'
 import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { silentFor } from '../testing/in-process.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
@@ -492,7 +492,7 @@ describe('a channel of a wallet', () => {
     const show = vi.spyOn(vendor, 'show').mockResolvedValueOnce(nowhere).mockReturnValue(stalled)
     const closing = closeChannel(pair.whose, channel, { alone: true, wait: false })
     // a call to a vendor is given up only after 45 seconds
-    expect(await atMost(20_000, closing)).toMatchObject({ state: 'closing', index: 8 })
+    expect(await timers.atMost(20_000, closing)).toMatchObject({ state: 'closing', index: 8 })
     expect(show).toHaveBeenCalledTimes(2)
   })
 
@@ -726,6 +726,14 @@ describe('a channel of a wallet', () => {
     await pair.restartTill()
     await pair.till.channels!.end(channel)
     expect(claims).not.toHaveBeenCalled()
+  })
+
+  it('does not make its vendor look at all other channels when it opens', async () => {
+    // each look ends with setting a timer, which does not run out here
+    const looks = vi.spyOn(timers, 'timerMsUntil').mockReturnValue(3_600_000)
+    const pair = await Pair.start()
+    for (let count = 0; count < 3; count++) await pair.open(10)
+    expect(looks).toHaveBeenCalledOnce()
   })
 
   it('is one of no more than 64 that its client has at the vendor', async () => {
