@@ -30,7 +30,7 @@ import * as timers from '../shared/timers.ts'
 import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { silentFor } from '../testing/in-process.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
-import { checkRoom } from '../vendor/channel-offers.ts'
+import * as room from '../vendor/channel-offers.ts'
 import { openVendorHome } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
 import { draftChannel } from './client.ts'
@@ -119,7 +119,7 @@ async function offering(
   const now = Date.now()
   return async (openWithinMs = 300_000) => {
     const bank = members.current('bank', 'bank', now).fingerprint
-    const times = { openBy: now + openWithinMs, expiry: now + 3_600_000, windowMs: 1_000 }
+    const times = { openBy: now + openWithinMs, expiry: now + 3_600_000, windowMs: pair.till.channels!.offer.windowMs }
     const options = { network, bank, vendor, suite: 'schnorr', unit: 2n, paymentsMax: 10, ...times } as const
     const place = { name: 'kiosk', url: '' }
     const { channel, terms } = await draftChannel(store, options, key.publicKey, place)
@@ -736,6 +736,38 @@ describe('a channel of a wallet', () => {
     expect(looks).toHaveBeenCalledOnce()
   })
 
+  it('leaves its room at the vendor once it has ended without payments, also after a restart', async () => {
+    const pair = await Pair.start({ channels: { ...channelTerms, windowMs: 600_000 } })
+    const checkRoom = vi.spyOn(room, 'checkRoom')
+    const [ended, closed] = [await pair.open(10), await pair.open(10), await pair.open(10)]
+    const offer = await offering(pair)
+    const takingRoom = async (): Promise<number> => {
+      await (await offer())()
+      return checkRoom.mock.lastCall![0].filter(({ state, needsNoClaim }) => state && !needsNoClaim).length
+    }
+    await pair.till.channels!.end(ended)
+    expect(await takingRoom()).toBe(2)
+    await closeChannel(pair.whose, closed, { alone: true, wait: false })
+    await vi.waitUntil(
+      () => checkRoom.mock.lastCall![0].filter(({ needsNoClaim }) => needsNoClaim).length === 2,
+      10_000,
+    )
+    await pair.restartTill()
+    expect(await takingRoom()).toBe(1)
+  })
+
+  it('lets a revoked client connect no more, although it stays open until its expiry', async () => {
+    const createHost = vi.spyOn(p2p, 'createHost')
+    const pair = await Pair.start()
+    await pair.open(10)
+    const { isAdmitted } = createHost.mock.lastCall![0]
+    const { key, fingerprint } = openWalletHome(pair.dir)
+    const role = () => isAdmitted(p2p.peerIdFromPublicKey(key.publicKey))
+    expect(role()).toBe('user')
+    revoke(pair.world.net, fingerprint)
+    await expect.poll(role, { timeout: 10_000 }).toBeUndefined()
+  })
+
   it('is one of no more than 64 that its client has at the vendor', async () => {
     const pair = await Pair.start()
     const channels = await WalletChannels.open(openWalletHome(pair.dir), new AbortController().signal)
@@ -789,7 +821,7 @@ describe('a channel of a wallet', () => {
     for (let unit = 3n; unit < 20n; unit++)
       await expect(offer({ unit }, home.key)).rejects.toMatchObject({ code: 'bad_signature' })
     const crowd = Array(1_000).fill({ terms, state: undefined })
-    expect(() => checkRoom(crowd, home.key.publicKey, 60_000)).toThrow('too many channels wait')
+    expect(() => room.checkRoom(crowd, home.key.publicKey, 60_000)).toThrow('too many channels wait')
 
     // the proof of one channel opens no other, and a bank cannot answer with it either
     await offer({ unit: 3n })
