@@ -4,8 +4,6 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { LRUCache } from 'lru-cache'
 import { networkLimits } from './limits.ts'
 
-const { peerTimeShare, peerBurstMs } = networkLimits
-
 /** What a frame can cost, with room for a slow machine: a signature takes 66 bytes, and 0.1 ms to check. */
 const msPerByteMost = 1 / 200
 
@@ -17,10 +15,18 @@ export class TimeShares {
     maxSize: networkLimits.penaltyPeers,
     sizeCalculation: () => 1,
   })
+  readonly #share: number
+  readonly #burstMs: number
+
+  /** Each peer may take this part of the time, and `burstMs` of work without a pause. */
+  constructor(share: number = networkLimits.peerTimeShare, burstMs: number = networkLimits.peerBurstMs) {
+    this.#share = share
+    this.#burstMs = burstMs
+  }
 
   /** Counts work that was done for a peer. It began at `begun`, if it was timed. */
   charge(peerId: string, workMs: number, begun = performance.now()): void {
-    this.#dueAt.set(peerId, Math.max(this.#dueAt.get(peerId) ?? 0, begun) + workMs / peerTimeShare)
+    this.#dueAt.set(peerId, Math.max(this.#dueAt.get(peerId) ?? 0, begun) + workMs / this.#share)
   }
 
   /** Counts the time since `begun`, but at most `mostMs`: the process may have been suspended. Returns the time now. */
@@ -34,18 +40,20 @@ export class TimeShares {
   handle(peerId: string, frame: Uint8Array, work: () => void): Promise<void> | undefined {
     const begun = performance.now()
     work()
-    this.chargeSince(peerId, begun, peerBurstMs + frame.length * msPerByteMost)
+    this.chargeSince(peerId, begun, this.#burstMs + frame.length * msPerByteMost)
     return this.rest(peerId)
   }
 
   /** Returns the milliseconds until the peer is within its share again; at most 0 if it is. */
   waitMs(peerId: string): number {
-    return (this.#dueAt.get(peerId) ?? 0) - performance.now() - peerBurstMs / peerTimeShare
+    return (this.#dueAt.get(peerId) ?? 0) - performance.now() - this.#burstMs / this.#share
   }
 
-  /** Returns a promise only if the peer has to wait. */
-  rest(peerId: string): Promise<void> | undefined {
+  /** Returns a promise only if the peer has to wait. It rejects at the signal. */
+  rest(peerId: string, signal?: AbortSignal): Promise<void> | undefined {
     const waitMs = this.waitMs(peerId)
-    return waitMs > 0 ? pause(waitMs, undefined, { ref: false }).then(() => this.rest(peerId)) : undefined
+    return waitMs > 0
+      ? pause(waitMs, undefined, { ref: false, signal }).then(() => this.rest(peerId, signal))
+      : undefined
   }
 }
