@@ -45,6 +45,8 @@ export interface ChannelVendorOptions {
   readonly deliver: (channel: Digest, index: number, item: Digest) => Uint8Array | Promise<Uint8Array>
   /** Gets the claim that ends a channel, and again after a restart. */
   readonly onClaim: (channel: Digest, claim: ChannelClaim) => void
+  /** Is told that a channel has ended with nothing to claim, and again after a restart. */
+  readonly onNoClaim?: (channel: Digest) => void
   readonly onMisconduct?: (channel: Digest, misconduct: Misconduct) => void
   /** The store failed, so nothing more is accepted. */
   readonly onFailure?: (error: unknown) => void
@@ -114,6 +116,7 @@ class VendorChannel {
     const state = await storedState(options.store, channel)
     const loaded = new VendorChannel(options, pace, stored, state)
     if (state.claim) options.onClaim(channel, state.claim)
+    loaded.#tellNoClaim()
     if (state.checked < heldIndex(state)) loaded.#waitForLocks()
     return loaded
   }
@@ -192,6 +195,12 @@ class VendorChannel {
       ...(misconduct ? { misconduct } : {}),
       ...(release ? { release } : {}),
     })
+    this.#tellNoClaim()
+  }
+
+  #tellNoClaim(): void {
+    const { phase, claim } = this.#state
+    if (phase !== 'open' && !claim) this.#options.onNoClaim?.(this.#context.channel)
   }
 
   async #perform(effect: VendorEffect): Promise<void> {
