@@ -14,6 +14,7 @@ function descriptorsMax(): number {
 /**
  * Returns how many connections an HTTP server keeps: a quarter of the process's descriptors, up to 4,096. libp2p's clients
  * get half as many and its strangers a quarter. With two kinds of calls (`callsMax`), that leaves 5/16 to everything else.
+ * LevelDB needs none for the first 1,000 tables, which it maps into memory, and keeps at most a fifth for others.
  */
 export const connectionsMax = (): number => Math.min(4_096, Math.floor(descriptorsMax() / 4))
 

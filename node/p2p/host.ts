@@ -113,9 +113,10 @@ function createNode(
   privateKey: PrivateKey,
   isRefused: (peerId: PeerId) => boolean,
   hasRoom: (peerId: PeerId) => boolean,
+  connectionsMost: number,
 ): Promise<Libp2p> {
   const guard = new MuxerGuard()
-  const strangers = new Strangers(Math.min(networkLimits.pendingConnections, connectionsMax() / 4))
+  const strangers = new Strangers(Math.min(networkLimits.pendingConnections, connectionsMost / 4))
   return createLibp2p({
     start: false,
     privateKey,
@@ -152,7 +153,7 @@ function createNode(
     ],
     connectionManager: {
       // it would refuse validators too; `hasRoom` comes first
-      maxConnections: 2 * networkLimits.clients,
+      maxConnections: Number.POSITIVE_INFINITY,
       // `strangers` makes room before this is reached
       maxIncomingPendingConnections: 2 * networkLimits.pendingConnections,
       inboundConnectionThreshold: networkLimits.connectionsPerSecond,
@@ -317,14 +318,15 @@ export async function createHost(options: HostOptions): Promise<Host> {
     if (open.length > 0) log({ kind: 'peer_dropped', peerId, reason })
     for (const connection of open) connection.abort(new Error(reason))
   }
-  const places = new Places({ roleOf, dropPeer }, Math.min(networkLimits.clients, connectionsMax() / 2))
+  const connectionsMost = connectionsMax()
+  const places = new Places({ roleOf, dropPeer }, connectionsMost / 2)
   connections.listen(places)
   const hasRoom = (peerId: PeerId): boolean => {
     if (places.hasRoomFor(peerId.toString())) return true
     log({ kind: 'peer_refused', peerId: peerId.toString(), reason: 'too many clients are connected' })
     return false
   }
-  const node = await createNode(options, privateKey, isRefused, hasRoom)
+  const node = await createNode(options, privateKey, isRefused, hasRoom, connectionsMost)
   node.addEventListener('connection:open', event => connections.opened(event.detail))
   node.addEventListener('connection:close', event => connections.closed(event.detail))
 

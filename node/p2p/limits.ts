@@ -7,8 +7,6 @@ const KiB = 1024
 const MiB = 1024 * KiB
 
 export const networkLimits = {
-  /** Connected peers besides validators and the authority. Fewer if the process has few file descriptors. */
-  clients: 2_048,
   /** Time between two searches of a full host for clients that are no longer admitted. */
   placesSweepMs: 1_000,
   /** Inbound connections whose peer is not identified yet; also fewer with few descriptors. */
