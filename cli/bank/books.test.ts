@@ -16,7 +16,7 @@ import { Members } from '../shared/members.ts'
 import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import { decideBlock, identify, openAccount } from '../testing/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
-import { dyingAt } from '../testing/stores.ts'
+import { dyingAt, kept } from '../testing/stores.ts'
 import { AccountStore } from './account-store.ts'
 import type { Entry } from './accounts.ts'
 import { Bank, type BankOptions } from './bank.ts'
@@ -90,13 +90,17 @@ async function orderFor(name: string) {
 }
 
 describe('a bank that stops at any write', () => {
-  /** Returns a store that takes the write of the bank's start and this many more. */
-  const stoppingAfter = (writes: number): Database => dyingAt(database, writes + 2, false)
-
   async function reopen(options: Partial<BankOptions> = {}): Promise<void> {
     await bank.close()
     database.crash()
     bank = await openBank(options)
+  }
+
+  /** Opens the bank on a store that takes this many writes after those of the start. */
+  async function reopenToStopAfter(writes: number): Promise<void> {
+    let store: Database = database
+    await reopen({ database: { ...kept(database), write: (ops, options) => store.write(ops, options) } })
+    store = dyingAt(database, writes + 1, false)
   }
 
   it('neither loses nor doubles the money of a withdrawal, which gives the same tokens when it is repeated', async () => {
@@ -104,7 +108,7 @@ describe('a bank that stops at any write', () => {
     // the debit, the publication, the mark that it is to be published, and the answer
     for (let writes = 0; writes < 4; writes++) {
       const wanted = { holder: key.publicKey, count: 3, order: order(writes) }
-      await reopen({ database: stoppingAfter(writes) })
+      await reopenToStopAfter(writes)
       await expect(bank.issueFinal(wanted)).rejects.toMatchObject({ code: 'stopped' })
       await reopen()
       expect(balanceOf(account)).toBe(BigInt(100 - 3 * writes - (writes === 0 ? 0 : 3)))
@@ -141,7 +145,7 @@ describe('a bank that stops at any write', () => {
       () => bank.deposit(account, createAmount(1n), 'late'),
       () => redeem(answer),
     ]) {
-      await reopen({ database: stoppingAfter(0) })
+      await reopenToStopAfter(0)
       await expect(call()).rejects.toMatchObject({ code: 'stopped' })
     }
     await reopen()
@@ -150,7 +154,7 @@ describe('a bank that stops at any write', () => {
   it('confirms a transfer only once that is on its disk, and pays it once', async () => {
     const { transfer, account } = await orderFor('kiosk')
     await bank.deposit(auditor, createAmount(5n), 'enough to pay twice')
-    await reopen({ database: stoppingAfter(0) })
+    await reopenToStopAfter(0)
     await expect(transfer()).rejects.toMatchObject({ code: 'stopped' })
     for (const state of ['paid', 'repeated']) {
       await reopen()
@@ -163,7 +167,7 @@ describe('a bank that stops at any write', () => {
     const { key, account, tokens } = await user(10, 4)
     for (let writes = 0; writes < 2; writes++) {
       const back = giveBack(key, [tokens[writes]!])
-      await reopen({ database: stoppingAfter(writes) })
+      await reopenToStopAfter(writes)
       await expect(bank.takeBack(back)).rejects.toMatchObject({ code: 'stopped' })
       await reopen()
       const returned = await bank.takeBack(back)
