@@ -113,7 +113,7 @@ describe('the queue', () => {
     expect(names(run(waiting.state, trust()).state.block!.payments)).toEqual(['b'])
   })
 
-  it('Q13: takes what a lost store had approved, whatever W is, as soon as one record can hold it', () => {
+  it('Q13: takes what a lost store had approved, whatever W is, and more than one record can hold', () => {
     const restore = (digest: string, tokens: number): Event =>
       ({ ...present(digest, tokens), type: 'restore' }) as Event
     const { state, answers, effects, settled } = run(start(), restore('a', 6), restore('b', 7), restore('c', 1_000))
@@ -122,11 +122,9 @@ describe('the queue', () => {
     expect(names(state.queue)).toEqual(['c'])
     expect(state.block).toMatchObject({ pending: false })
     const full = run(state, restore('d', 1_000), restore('e', 1_000))
-    expect(full.effects).toEqual([
-      { type: 'keep', payment: expect.objectContaining({ digest: 'd' }) },
-      { type: 'full' },
-    ])
-    const later = run(full.state, decide, trust(0), restore('e', 1_000))
+    expect(full.effects).toMatchObject(['d', 'e'].map(digest => ({ type: 'keep', payment: { digest } })))
+    expect(run(start(), restore('f', limits.blockTokens + 1)).effects).toEqual([{ type: 'full' }])
+    const later = run(full.state, decide, trust(0))
     expect(names(later.state.block!.payments)).toEqual(['c', 'd'])
     expect(names(later.state.queue)).toEqual(['e'])
     expect(effects.filter(({ type }) => type === 'keep')).toHaveLength(3)

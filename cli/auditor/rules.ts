@@ -243,10 +243,11 @@ function present<P>(state: UserState<P>, event: NewPayment<P>, credit: Credit<P>
   return sendDue(held, [keep, { type: 'answer', digest, answer: { answer: 'pending' } }])
 }
 
-/** Q13. Where one record cannot hold it beside the queue, the queue goes first. */
+/** Q13. It does not wait for room, or its user could keep it out until its tokens are given up. */
 function restore<P>(state: UserState<P>, { digest, facts, payment }: NewPayment<P>): Step<P> {
   const open: OpenPayment<P> = { sequence: state.nextSequence, digest, facts, payment }
-  if (!fitsRecord(state, open)) return sendDue({ ...state, isFlushing: true }, [{ type: 'full' }])
+  // only a thief of the auditor's key has approved what no record can hold
+  if (fitting([open]) === 0) return { state, effects: [{ type: 'full' }] }
   const queue = [...state.queue, open]
   const queuedTokens = state.queuedTokens + facts.tokens
   const worth = sumWorth([state.worth, facts.worth])
@@ -320,7 +321,7 @@ function place<P>(state: UserState<P>, open: OpenPayment<P>, credit: Credit<P>):
 function close<P>(state: UserState<P>, pending: boolean): Step<P> {
   assert(!isAwaiting(state), 'one block of a user at a time')
   const { last, queue, queuedTokens } = state
-  // after a refusal (Q7), the queue may be more than one record holds
+  // after a refusal (Q7) or a recovery (Q13), the queue may be more than one record holds
   const payments = queue.slice(0, fitting(queue))
   const tokens = tokensOf(payments)
   const block = { number: last.number + 1, previous: last.digest, pending, tokens, payments }
