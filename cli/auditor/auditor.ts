@@ -125,6 +125,7 @@ export class Auditor {
     for (const { user } of await context.store.lostBlocks()) queues.noteLost(user)
     outbox.start()
     await channels.book.resume()
+    context.salesWindow.start(() => void context.write([{ operations: [context.store.putAwaitsSales(false)] }]))
   }
 
   /** Rejects if the auditor cannot continue. */

@@ -10,6 +10,7 @@ import type { PartyLog } from '../shared/party-log.ts'
 import { MoneyStore } from './money-store.ts'
 import { Newest } from './purchases.ts'
 import type { EarlyChecking } from './rules.ts'
+import { SalesWindow } from './sales-window.ts'
 import { AuditorStore } from './store.ts'
 import { TrustStore } from './trust-store.ts'
 
@@ -46,6 +47,7 @@ export class Context {
   readonly newest: Newest = new Newest()
   /** What customers may have added to the ledger. */
   readonly shares: LedgerShares
+  readonly salesWindow: SalesWindow
   readonly #failure = withResolvers<never>()
   /** Rejects if the auditor cannot continue. */
   readonly failed = this.#failure.promise
@@ -65,6 +67,7 @@ export class Context {
     this.trust = new TrustStore(database)
     this.money = new MoneyStore(database)
     this.shares = new LedgerShares(home.genesis)
+    this.salesWindow = new SalesWindow(this.store, home.genesis.timing.paymentMs)
     this.failed.catch(() => {})
   }
 
@@ -98,5 +101,6 @@ export class Context {
   /** The auditor is stopping, so nothing may stop it any more. */
   beginClosing(): void {
     this.#isClosing = true
+    this.salesWindow.close()
   }
 }

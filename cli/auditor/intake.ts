@@ -246,11 +246,10 @@ export class Intake {
     if (!this.#parts.authorizations.known(digest)) {
       this.#checkNew(payment)
       this.#checkUnanswered(payment)
-      const { store, home } = this.#context
-      const recoveredAt = store.recoveredAt()
-      // its vendor may have it from a store that is lost, and has as long to show it as a new payment has
-      const isLost = payment.time <= recoveredAt
-      const until = isLost ? Math.max(details.deadline, recoveredAt + home.genesis.timing.paymentMs) : details.deadline
+      const { store, salesWindow } = this.#context
+      // its vendor may have it from a store that is lost
+      const isLost = payment.time <= store.recoveredAt()
+      const until = isLost ? Math.max(details.deadline, salesWindow.end()) : details.deadline
       if (Date.now() <= until)
         throw new MupibError('too_early', 'the payment is not known here, and may still be presented', {
           hint: `ask again after ${isoTime(until)}`,

@@ -102,6 +102,7 @@ export class LostPayments {
       void this.#context.write([keep, authorizations.rule(digest, { answer: 'declined', reason: storeLost })])
       return
     }
+    this.#context.salesWindow.noteSale()
     const user = toHex(payment.holder)
     const payee = toHex(vendor.facts.publicKey)
     const facts = factsOf(payment, home.members)

@@ -4,6 +4,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { renewCertificate } from '../../proto/issuing.ts'
@@ -20,6 +21,8 @@ import type { Wallet } from '../wallet/wallet.ts'
 import { auditBooks } from './audit.ts'
 import type { Auditor } from './auditor.ts'
 import { reconcile } from './reconcile.ts'
+import { SalesWindow } from './sales-window.ts'
+import { tokenStates } from './token-state.ts'
 
 let world: PartyWorld
 
@@ -303,5 +306,56 @@ it('also from a vendor that has another key by now, and after a reply that someb
   onTestFinished(() => damaged.mockRestore())
   const till = await Till.open({ home: { ...home, key, certificate, fingerprint: certificate.facts.fingerprint } })
   world.onClose(() => till.close())
+  await queuedAgain(auditor, 3)
+})
+
+it('tills have their whole time after a recovery that took long, and after an auditor that was down since', async () => {
+  await world.auditor(20)
+  const { key, certificate } = await openAccount(world.bank, world.net, 'user', 'alice', 1)
+  const { tokens } = await world.bank.issueFinal({ holder: key.publicKey, count: 1 })
+  const longAgo = Date.now() - 3_600_000
+  const payment = payWith(world.net.ledger.network, key, tokens, { deadline: longAgo }, longAgo - 1)
+  const keepsTokens = async (auditor: Auditor): Promise<void> => {
+    expect(await tokenStates(auditor, toHex(key.publicKey), ['bank-1-0'])).toEqual({ 'bank-1-0': 'unsure' })
+    await expect(auditor.intake.inquire(payment, certificate)).rejects.toMatchObject({ code: 'too_early' })
+  }
+  const recovered = await world.restartAuditor(wipe, true)
+  const { store } = recovered.context
+  await store.write([store.putRecovery({ at: longAgo, isComplete: true })])
+  await keepsTokens(recovered)
+  const restarted = await world.restartAuditor(() => {})
+  await keepsTokens(restarted)
+
+  await vi.waitUntil(() => !restarted.context.store.awaitsSales(), { timeout: 30_000, interval: 100 })
+  const { intake } = await world.restartAuditor(() => {})
+  expect((await intake.inquire(payment, certificate)).statement).toMatchObject({ reason: 'store_lost' })
+})
+
+it('a till brings back its newest sales first, several at once, and after a failure only those that are left', async () => {
+  await world.auditor(20)
+  const { till } = await world.till('kiosk')
+  await openAccounts()
+  const wallet = await world.wallet('alice')
+  await wallet.withdraw(3)
+  await buy(wallet, 1n, 1n, 1n)
+  const presented: number[] = []
+  const { promise: allUnderWay, resolve } = withResolvers()
+  const { present } = Auditors.prototype
+  const spy = vi.spyOn(Auditors.prototype, 'present').mockImplementation(async function (this: Auditors, sale) {
+    const nth = presented.push(sale.number)
+    if (nth === 3) resolve()
+    await allUnderWay
+    if (nth === 2) throw new MupibError('timeout', 'no answer')
+    return present.call(this, sale)
+  })
+  const noteSale = vi.spyOn(SalesWindow.prototype, 'noteSale')
+  onTestFinished(() => {
+    spy.mockRestore()
+    noteSale.mockRestore()
+  })
+  const auditor = await world.restartAuditor(wipe, true)
+  await vi.waitUntil(() => till.store.lossOf('auditor') === auditor.context.store.recoveredAt(), 15_000)
+  expect(presented).toEqual([3, 2, 1, 2])
+  expect(noteSale).toHaveBeenCalledTimes(3)
   await queuedAgain(auditor, 3)
 })

@@ -47,7 +47,13 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
   await context.write([
     ...elsewhere.flatMap(transfer => takeUpTransfer(parts, transfer)),
     await forgetWaiting(context),
-    { operations: [store.putRecovery({ at, isComplete: true }), store.putUncheckedSince(undefined)] },
+    {
+      operations: [
+        store.putRecovery({ at, isComplete: true }),
+        store.putUncheckedSince(undefined),
+        store.putAwaitsSales(true),
+      ],
+    },
   ])
   // payments that are signed from now on are taken
   await pause(Math.max(0, at - Date.now()))

@@ -190,6 +190,15 @@ export class AuditorStore {
     return put(actorKey(actorPrefixes.recovery), new Writer(9).u64(at).boolean(isComplete).finish())
   }
 
+  /** Returns whether tills have not had their time yet after the last recovery (sales-window.ts). */
+  awaitsSales(): boolean {
+    return this.database.get(actorKey(actorPrefixes.awaitsSales)) !== undefined
+  }
+
+  putAwaitsSales(awaits: boolean): WriteOp {
+    return (awaits ? put : drop)(actorKey(actorPrefixes.awaitsSales))
+  }
+
   /** Returns when the auditor first started without an answer of its bank, if none has come since. In milliseconds since 1970. */
   uncheckedSince(): number | undefined {
     const row = this.database.get(actorKey(actorPrefixes.uncheckedSince))

@@ -42,8 +42,8 @@ async function consumedTokens(auditor: Auditor, user: string, bank: string, publ
  * lost payment of this user into a block any more.
  */
 async function vouchFor(context: Context, user: string): Promise<boolean> {
-  const { store, home, uncheckedUpTo } = context
-  if (uncheckedUpTo > 0 || Date.now() <= store.recoveredAt() + home.genesis.timing.paymentMs) return false
+  const { store, salesWindow, uncheckedUpTo } = context
+  if (uncheckedUpTo > 0 || Date.now() <= salesWindow.end()) return false
   if (store.vouchedUpTo(user) < store.recoveredAt()) await context.write([{ operations: [store.putVouchedFor(user)] }])
   return true
 }
