@@ -219,6 +219,23 @@ describe('money', () => {
     expect(balance(auditor.home.key.publicKey)).toBe(0n)
   })
 
+  it('for a vendor without an account is not all sent again with each redemption, and comes once it has one', async () => {
+    await started()
+    const auditor = await open({ withholding: 0 })
+    const user = await world.user(6)
+    const vendor = await world.identify('vendor', 'newcomer')
+    for (const token of user.tokens.slice(1)) await world.buy(auditor, user, [token], { vendor })
+    await auditor.outbox.settled()
+    const transfer = vi.spyOn(world.bank, 'transfer')
+    await world.buy(auditor, user, user.tokens.slice(0, 1))
+    await auditor.flush()
+    const sent = transfer.mock.calls.flatMap(([transfers]) => transfers.map(({ statement }) => statement.payload))
+    expect([new Set(sent).size, balance(world.vendor.key.publicKey)]).toEqual([2, 1n])
+    await world.bank.openAccount(vendor.certificate)
+    await auditor.outbox.settled()
+    expect(balance(vendor.key.publicKey)).toBe(5n)
+  })
+
   it.each([
     ['the last of it', false, 1],
     ['much of it', true, 1],

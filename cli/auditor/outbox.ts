@@ -68,6 +68,8 @@ export class Outbox implements Sender {
   readonly #transfers: Workers<Settlement>
   readonly #redemptions: Workers<OpenRedemption>
   readonly #replies = new TurnOfEach<string>()
+  /** Vendors whose last transfer failed for want of an account, as `payeeOf` names them. */
+  readonly #withoutAccount = new Set<string>()
   #asking: Promise<unknown> | undefined
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
@@ -91,7 +93,7 @@ export class Outbox implements Sender {
       open: transfers,
       signal,
       bankOf: ({ transfer }) => transfer!.statement.bank,
-      send: (bank, items, done) => sendParts(partsOf([...items], ordersMax), part => this.#pay(bank, part, done)),
+      send: (bank, items, done) => sendParts(this.#payable(items), part => this.#pay(bank, part, done)),
       onFailure: failed('transfers_failed'),
     })
     this.#redemptions = new Workers({
@@ -184,6 +186,26 @@ export class Outbox implements Sender {
     await this.#transfers.settled()
   }
 
+  /**
+   * Yields as many transfers at a time as fit into a request. To a vendor without an account, the others follow only if the
+   * first is paid. They never expire, and all of them again and again would keep other vendors waiting.
+   */
+  *#payable(items: ReadonlyMap<number, Settlement>): Generator<OpenTransfer[]> {
+    const tried = new Set<string>()
+    const [first, later]: [OpenTransfer[], OpenTransfer[]] = [[], []]
+    for (const item of items) {
+      const payee = payeeOf(item)
+      if (tried.has(payee)) later.push(item)
+      else first.push(item)
+      if (this.#withoutAccount.delete(payee)) tried.add(payee)
+    }
+    for (const part of [...partsOf(first, ordersMax), ...partsOf(later, ordersMax)]) {
+      // by now, the bank has answered the earlier parts
+      const payable = part.filter(item => !this.#withoutAccount.has(payeeOf(item)))
+      if (payable.length > 0) yield payable
+    }
+  }
+
   /** Orders transfers. */
   async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
@@ -198,6 +220,8 @@ export class Outbox implements Sender {
     const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
     const paid = part.filter(isPaid)
     const failed = part.find(transfer => !isPaid(transfer))
+    for (const transfer of part)
+      if (states.get(transfer[1].payload) === 'no_account') this.#withoutAccount.add(payeeOf(transfer))
     // anybody may read the status, so a bank must not publish what it likes there
     if (failed)
       this.#transfers.of(bank).lastFailure =
@@ -318,6 +342,9 @@ export class Outbox implements Sender {
 }
 
 type OpenTransfer = readonly [number, Settlement]
+
+const payeeOf = ([, { transfer }]: OpenTransfer): string =>
+  `${toHex(transfer!.statement.payee)} at ${transfer!.statement.bank}`
 
 interface Answered {
   readonly number: number
