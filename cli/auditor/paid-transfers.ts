@@ -26,20 +26,19 @@ async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, quer
 }
 
 /**
- * Returns all of them, ordered by payment. Throws what asking throws, `bad_signature` for one that this auditor did not
+ * Yields all of them, ordered by payment. Throws what asking throws, `bad_signature` for one that this auditor did not
  * sign, and `malformed` if a bank that repeats itself would keep the auditor busy forever.
  */
-export async function paidTransfers(caller: CallerIdentity, home: AuditorHome, bank: string): Promise<Paid[]> {
-  const paid: Paid[] = []
+export async function* paidTransfers(caller: CallerIdentity, home: AuditorHome, bank: string): AsyncGenerator<Paid> {
   let last = ''
   for (;;) {
     const page = await ask(caller, home, bank, last === '' ? '' : `?after=${last}`)
-    if (page.length === 0) return paid
+    if (page.length === 0) return
     for (const transfer of page) {
       const { payload } = transfer.statement
       if (payload <= last) throw new MupibError('malformed', `${bank} repeats its transfers`)
       last = payload
-      paid.push(transfer)
+      yield transfer
     }
   }
 }

@@ -2,7 +2,10 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterEach, expect, it, type MockInstance, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
+import { createAmount } from '../../proto/money.ts'
 import type { Membership } from '../../proto/records.ts'
+import { statementRowsMax } from '../bank/json.ts'
+import { withBank } from '../bank/lazy.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -24,6 +27,9 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   await openAccount(world.bank, world.net, 'vendor', 'kiosk')
   const wallet = await world.wallet('alice', 6)
   await wallet.withdraw(6)
+  // so that the redemption is on the second page of the auditor's statement
+  const account = toHex(auditor.home.key.publicKey)
+  for (let row = 0; row < statementRowsMax; row++) await world.bank.deposit(account, createAmount(1n), `row ${row}`)
   for (const price of [2n, 3n]) await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price })
   await auditor.queues.flush()
   await auditor.outbox.settled()
@@ -40,6 +46,9 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     item: () => {},
     progress: () => {},
   }
+  const { rows } = await withBank(output, operations => operations.statement(account))
+  expect(await world.bank.statement(account)).toHaveLength(statementRowsMax)
+  expect(rows.filter(({ kind }) => kind !== 'deposit')).toHaveLength(3)
   const audit = await auditBooks(auditor)
   const good = await reconcile(output, audit)
   expect(good.checks.filter(({ holds }) => !holds)).toEqual([])
@@ -66,6 +75,10 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
       { reason: expect.stringMatching(/^the statement of bank/) },
     ])
   }
+  const page = await world.bank.statement(account)
+  const repeating = vi.spyOn(world.bank, 'statement').mockResolvedValue(page)
+  expect((await reconcile(output, audit)).unchecked).toMatchObject([{ reason: expect.stringContaining('entry') }])
+  repeating.mockRestore()
   const services = path.join(dir, 'services.json')
   const known = fs.readFileSync(services)
   fs.writeFileSync(services, '{}')

@@ -4,13 +4,15 @@ import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
+import { statementRowsMax } from '../bank/json.ts'
 import { withBank } from '../bank/lazy.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
-import { replyBytes, signedCall } from '../shared/http.ts'
+import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import type { Output } from '../shared/output.ts'
@@ -135,7 +137,11 @@ async function ownBank(output: Output): Promise<{ readonly name: string; readonl
 }
 
 /** Reads what a remote bank shows the auditor about its account. */
-async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Promise<BankBooks> {
+async function remoteBooks(
+  output: Output,
+  { auditor, settlements, redemptions: due }: Audit,
+  bank: string,
+): Promise<BankBooks> {
   const home = openAuditorHome(output.dir)
   // the home knows only genesis, but certificates may have been renewed or admitted since
   const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank, auditors: [] })
@@ -143,23 +149,37 @@ async function remoteBooks(output: Output, { auditor }: Audit, bank: string): Pr
   await news.close()
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots, home.members) }
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
-  const fieldsOf = (value: unknown): FieldReader => new FieldReader(value, `the statement of ${bank}`, 'malformed')
-  const reply = await signedCall({ ...caller, replyBytesMax: replyBytes.long }, peer, 'GET', '/statement')
-  const rows = fieldsOf(reply).array('rows', Number.MAX_SAFE_INTEGER).map(fieldsOf)
-  const transfers = await paidTransfers(caller, home, bank)
   const [key = ''] = auditor.keys
-  return {
-    transfers: transfers.map(({ statement: { payload, payee, amount } }) => {
-      return { auditor: key, payload, payee: toHex(payee), amount: amount.toString() }
-    }),
-    redemptions: rows
-      .filter(row => row.raw('kind') === 'redeem')
-      .map(row => ({
-        auditor: key,
-        record: row.hex('reference', 32),
-        amount: String(row.amount('amount', limits.amount)),
-      })),
+  const transfers: BankBooks['transfers'][number][] = []
+  const redemptions: BankBooks['redemptions'][number][] = []
+  const page = (after: number) => signedCall(caller, peer, 'GET', `/statement?after=${after}`)
+  for await (const row of statementRows(bank, page, settlements.length + due.length + otherRowsMax))
+    if (row.raw('kind') === 'redeem') {
+      const amount = String(row.amount('amount', limits.amount))
+      redemptions.push({ auditor: key, record: row.hex('reference', 32), amount })
+    }
+  for await (const { statement } of paidTransfers(caller, home, bank)) {
+    const { payload, payee, amount } = statement
+    transfers.push({ auditor: key, payload, payee: toHex(payee), amount: amount.toString() })
   }
+  return { transfers, redemptions }
+}
+
+/** Rows of an auditor's statement besides those in its audit: deposits, and what has happened since. */
+const otherRowsMax = 1_000_000
+
+/** Yields the rows of a statement page by page. Throws `malformed`, also for a bank that goes on beyond `most` rows. */
+async function* statementRows(bank: string, page: (after: number) => Promise<unknown>, most: number) {
+  const fieldsOf = (value: unknown): FieldReader => new FieldReader(value, `the statement of ${bank}`, 'malformed')
+  for (let after = 0, count = 0; count <= most; count += statementRowsMax) {
+    const rows = fieldsOf(await page(after))
+      .array('rows', statementRowsMax)
+      .map(fieldsOf)
+    yield* rows
+    if (rows.length < statementRowsMax) return
+    after = rows.at(-1)!.integer('entry', after + 1, Number.MAX_SAFE_INTEGER)
+  }
+  throw new MupibError('malformed', `the statement of ${bank} does not end`)
 }
 
 /**

@@ -18,7 +18,7 @@ import type { Change, Context } from './context.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
-import type { KeptOpenPayment, LostBlock } from './store.ts'
+import type { AuditorStore, KeptOpenPayment, LostBlock } from './store.ts'
 
 interface RulingParts {
   readonly settling: Settling
@@ -29,8 +29,11 @@ interface RecoveryParts extends RulingParts {
   readonly checks: CertificateChecks
 }
 
-/** What the bank has paid vendors for this auditor, by payment. */
+/** What the bank has paid vendors for this auditor, by payment, unless the store has that payment's final answer. */
 type Paid = ReadonlyMap<Digest, SignedStatement<Transfer>>
+
+const isDecided = (store: AuditorStore, payload: Digest): boolean =>
+  (store.payments.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
 
 /** Takes up the own blocks and transfers that the store lacks. Throws if the auditor's bank does not answer. */
 export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
@@ -64,10 +67,14 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
  * Asks every bank, because the auditor may have had its account elsewhere before. Throws `unreachable` and the like if
  * its present one does not answer: it would not know whom it has paid.
  */
-async function paidBefore({ home, log }: Context, { checks }: RecoveryParts): Promise<Paid> {
+async function paidBefore({ home, store, log }: Context, { checks }: RecoveryParts): Promise<Paid> {
   const paid = home.members.all('bank').map(async ({ name }) => {
     try {
-      return await paidTransfers({ identity: identityOf(home), checks }, home, name)
+      const unknown: SignedStatement<Transfer>[] = []
+      // an old copy knows most of them, and millions would not fit into memory
+      for await (const transfer of paidTransfers({ identity: identityOf(home), checks }, home, name))
+        if (!isDecided(store, transfer.statement.payload)) unknown.push(transfer)
+      return unknown
     } catch (error) {
       const { code, message } = toMupibError(error)
       if (name === home.own.bank)
@@ -180,7 +187,7 @@ function ruleOn(
   paid: Paid,
   { transaction: { payload, tokens }, known, answer }: Implied,
 ): Change[] {
-  if ((store.payments.authorization(payload)?.statement.answer ?? 'pending') !== 'pending') return []
+  if (isDecided(store, payload)) return []
   const ruling = authorizations.rule(payload, answer)
   if (answer.answer !== 'approved' || money.settlement(payload)) return [ruling]
   const transfer = paid.get(payload)

@@ -236,16 +236,17 @@ export class AccountStore implements BooksView {
     return number === undefined ? undefined : this.entry(number)
   }
 
-  /** Yields the whole journal, in order. */
-  async *journal(): AsyncIterable<Entry> {
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.entry)))
-      yield decodeEntry(numberOfKey(key), row)
+  /** Yields the journal after the entry with this number, in order. */
+  async *journal(after: number): AsyncIterable<Entry> {
+    const range = { ...actorRange(actorPrefixes.entry), gte: actorKey(actorPrefixes.entry, after + 1) }
+    for await (const [key, row] of this.#database.iterate(range)) yield decodeEntry(numberOfKey(key), row)
   }
 
-  /** Yields the entries that change an account's balance, in order. */
-  async *entriesOf(account: AccountId): AsyncIterable<Entry> {
-    for await (const [key] of this.#database.iterate(actorRange(actorPrefixes.posting, account)))
-      yield this.entry(numberOfKey(key))!
+  /** Returns the entries that change an account's balance, in order: at most `limit` after the one with a number. */
+  entriesOf(account: AccountId, after: number, limit: number): Promise<Entry[]> {
+    const gte = actorKey(actorPrefixes.posting, account, after + 1)
+    const range = { ...actorRange(actorPrefixes.posting, account), gte, limit }
+    return listRows(this.#database, range, key => this.entry(numberOfKey(key))!)
   }
 
   /** Stores everything that a draft changes. */
@@ -304,6 +305,11 @@ export class AccountStore implements BooksView {
     return listRows(this.#database, range, (key, row) => decodeRedemption(toHex(key.subarray(1)), row))
   }
 
+  transfer(auditor: AccountId, payload: Digest): KeptTransfer | undefined {
+    const row = this.#database.get(actorKey(actorPrefixes.transfer, auditor, payload))
+    return row && decodeTransfer(auditor, row)
+  }
+
   putTransfer({ signed, auditor, entry }: KeptTransfer): WriteOp {
     const value = new Writer(512).bytes(signed.content).fixed(signed.signature, signatureBytes).u64(entry).finish()
     return put(actorKey(actorPrefixes.transfer, auditor, signed.statement.payload), value)
@@ -325,18 +331,9 @@ export class AccountStore implements BooksView {
     const range = { ...actorRange(actorPrefixes.posting, auditor), reverse: true }
     for await (const [key] of this.#database.iterate(range)) {
       const { kind, reference } = this.entry(numberOfKey(key))!
-      const row = kind === 'transfer' && this.#database.get(actorKey(actorPrefixes.transfer, auditor, reference))
-      const kept = row && decodeTransfer(auditor, row)
+      const kept = kind === 'transfer' && this.transfer(auditor, reference)
       if (kept && kept.signed.statement.time < before && newest.push(kept) === limit) break
     }
     return newest
-  }
-
-  /** Returns all transfers that were paid, in order of payment. */
-  async transfers(): Promise<KeptTransfer[]> {
-    const transfers: KeptTransfer[] = []
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.transfer)))
-      transfers.push(decodeTransfer(toHex(key.subarray(1, 33)), row))
-    return transfers.sort((a, b) => a.entry - b.entry)
   }
 }

@@ -12,6 +12,7 @@ import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Digest } from '../../proto/hash.ts'
 import type { Amount } from '../../proto/money.ts'
 import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
@@ -24,7 +25,7 @@ import type { PartyLog } from '../shared/party-log.ts'
 import type { GivenBack } from '../shared/payment.ts'
 import { nextInSequence, type OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
-import { type Account, referenceBytesMax, type Starts } from './account-store.ts'
+import { type Account, type Redemption, referenceBytesMax, type Starts } from './account-store.ts'
 import { type AccountId, depositEvent } from './accounts.ts'
 import type { OpeningRequest } from './channel-rules.ts'
 import { Channels } from './channels.ts'
@@ -408,9 +409,14 @@ export class Bank {
     return this.#expiry.expireDue(now)
   }
 
-  /** Returns an account's entries, oldest first. Throws `no_account`. */
-  statement(account: AccountId): Promise<StatementRow[]> {
-    return statementOf(this.#context, account)
+  /** Returns a page of an account's entries after the one with a number, oldest first. Throws `no_account`. */
+  statement(account: AccountId, after = 0): Promise<StatementRow[]> {
+    return statementOf(this.#context, account, after)
+  }
+
+  /** Returns what was paid for a token block, if anything. */
+  redemption(record: Digest): Redemption | undefined {
+    return this.#context.accounts.redemption(record)
   }
 
   /** Returns the books, checked against their journal. */

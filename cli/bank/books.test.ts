@@ -228,17 +228,35 @@ it('paying a vendor without a signed order is a fault of the books', async () =>
   expect(faults).toEqual([expect.stringMatching(/^entry \d+ pays a vendor without an order$/)])
 })
 
+it('goes on while its journal is checked, and the books show what has happened meanwhile', async () => {
+  const { account } = await user(10, 0)
+  const { entries } = await bank.books()
+  const { journal } = AccountStore.prototype
+  const spy = vi.spyOn(AccountStore.prototype, 'journal').mockImplementation(async function* (
+    this: AccountStore,
+    after,
+  ) {
+    yield* journal.call(this, after)
+    if (after === 0) await bank.deposit(account, createAmount(1n), 'during the check')
+  })
+  const books = await bank.books().finally(() => spy.mockRestore())
+  expect(books).toMatchObject({ entries: entries + 1, check: { faults: [] } })
+})
+
 it('a journal, a balance or a count of tokens that was changed is a fault of the books', async () => {
   const { account, tokens } = await user(10, 2)
   const faultsWith = async (spy: MockInstance) => (await bank.books().finally(() => spy.mockRestore())).check.faults
   const { journal, balanceOf: stored } = AccountStore.prototype
   const last = (await bank.books()).entries
   const changing = (change: (entry: Entry) => Entry) =>
-    vi.spyOn(AccountStore.prototype, 'journal').mockImplementation(async function* (this: AccountStore) {
-      for await (const entry of journal.call(this)) yield entry.number === last ? change(entry) : entry
+    vi.spyOn(AccountStore.prototype, 'journal').mockImplementation(async function* (this: AccountStore, after) {
+      for await (const entry of journal.call(this, after)) yield entry.number === last ? change(entry) : entry
     })
   expect(await faultsWith(changing(entry => ({ ...entry, number: last + 1 })))).toEqual([
     `entry ${last + 1} where ${last} belongs`,
+  ])
+  expect(await faultsWith(changing(entry => ({ ...entry, kind: 'transfer', reference: 'no payment' })))).toEqual([
+    `entry ${last} pays a vendor without an order`,
   ])
   const unpaid = changing(entry => ({
     ...entry,

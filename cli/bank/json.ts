@@ -47,6 +47,20 @@ export const statementToJson = (account: AccountWithBalance, rows: readonly Stat
   rows: rows.map(rowToJson),
 })
 
+/** Rows in one page of a statement. An account gets one for each payment, so all of them may not fit into memory. */
+export const statementRowsMax = 1_024
+
+/** Returns the entry after which a statement may go on; undefined for its last page. */
+export const nextPageAfter = ({ rows }: StatementOfJson): number | undefined => rows[statementRowsMax - 1]?.entry
+
+/** Joins the pages of a statement, which `page` returns by the entry after which each begins. */
+export async function wholeStatement(page: (after: number) => Promise<StatementOfJson>): Promise<StatementOfJson> {
+  const pages = [await page(0)]
+  for (let after = nextPageAfter(pages[0]!); after !== undefined; after = nextPageAfter(pages.at(-1)!))
+    pages.push(await page(after))
+  return { account: pages.at(-1)!.account, rows: pages.flatMap(({ rows }) => rows) }
+}
+
 const csvFields = ['entry', 'time', 'kind', 'reference', 'amount', 'balance'] as const
 
 const csvLines = (lines: readonly (readonly string[])[]): string =>

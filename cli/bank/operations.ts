@@ -17,6 +17,7 @@ import {
   publicationToJson,
   returnedToJson,
   statementToJson,
+  wholeStatement,
 } from './json.ts'
 import { issuePolicyOf } from './policy.ts'
 
@@ -61,7 +62,8 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
-    statement: async (account: string) => statementToJson(bank.account(account), await bank.statement(account)),
+    statement: (account: string) =>
+      wholeStatement(async after => statementToJson(bank.account(account), await bank.statement(account, after))),
     books: async () => plain(booksToJson(await bank.books())),
     proof: async (publication: number) => proofJson(bank.proof(publication)),
     status: async () => plain(bank.status()),
@@ -82,7 +84,7 @@ function remoteBank(home: BankHome, base: string): BankOperations {
       call('GET', `/publications/${publication}/tokens${holder === undefined ? '' : `?holder=${holder}`}`),
     takeBack: given => call('POST', '/returns', given),
     redeem: answers => call('POST', '/redemptions', { answers }),
-    statement: account => call('GET', `/statement/${account}`),
+    statement: account => wholeStatement(after => call('GET', `/statement/${account}?after=${after}`)),
     books: () => call('GET', '/books'),
     proof: publication => call('GET', `/publications/${publication}/proof`),
     status: () => call('GET', '/status'),

@@ -146,6 +146,7 @@ describe('who may ask what', () => {
         "/publications/{number}/tokens",
         "/publish",
         "/redemptions",
+        "/redemptions/{record}",
         "/reputation/{key}",
         "/returns",
         "/starts",

@@ -18,6 +18,7 @@ import {
 } from '../shared/schemas.ts'
 import { partyRoles, referenceBytesMax } from './account-store.ts'
 import { entryKinds } from './accounts.ts'
+import { statementRowsMax } from './json.ts'
 import { misconducts } from './reputation-store.ts'
 
 const account = object({ key: hex(32), name: text, role: { type: 'string', enum: partyRoles }, balance: amount })
@@ -54,6 +55,12 @@ const statementRow = object({
   amount: signedAmount,
   balance: amount,
 })
+const statementAbout = `entries of an account, oldest first. A page has ${statementRowsMax} at most; ask again with after= its last entry. format=csv gives text/csv`
+const statementPage = object({ account, rows: list(statementRow) })
+const statementQuery = object(
+  {},
+  { format: { type: 'string', enum: ['json', 'csv'] }, after: { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } },
+)
 const publicationRow = object({
   publication: number,
   tokens: number,
@@ -77,6 +84,7 @@ const transferred = object({
   amount,
   state: { type: 'string', enum: ['paid', 'repeated', 'insufficient_funds', 'no_account'] },
 })
+const paidFor = object({ record: hex(32), auditor: hex(32), user: hex(32), number, tokens: count, amount, time })
 const books = object({
   entries: count,
   accounts: object({ count, total: amount }),
@@ -97,7 +105,7 @@ const books = object({
   ),
   check: object({ sum: signedAmount, holds: { type: 'boolean' }, faults: list(text) }),
   transfers: list(object({ entry: number, time, auditor: hex(32), payload: hex(32), payee: hex(32), amount })),
-  redemptions: list(object({ record: hex(32), auditor: hex(32), user: hex(32), number, tokens: count, amount, time })),
+  redemptions: list(paidFor),
 })
 
 const misconduct = { type: 'string', enum: Object.keys(misconducts) } as const
@@ -193,14 +201,10 @@ export const bankSchemas = {
   misconduct: route("takes evidence against a channel's client, and answers with its reputation", reputation, {
     body: object({ kind: misconduct, terms, material: anyHex(limits.clientFrameBytes) }),
   }),
-  statement: route(
-    'entries of an account, oldest first; format=csv gives them as text/csv',
-    object({ account, rows: list(statementRow) }),
-    { querystring: object({}, { format: { type: 'string', enum: ['json', 'csv'] } }) },
-  ),
-  statementOf: route('entries of an account, oldest first', object({ account, rows: list(statementRow) }), {
-    params: object({ key: hex(32) }),
-    querystring: object({}, { format: { type: 'string', enum: ['json', 'csv'] } }),
+  statement: route(statementAbout, statementPage, { querystring: statementQuery }),
+  statementOf: route(statementAbout, statementPage, { params: object({ key: hex(32) }), querystring: statementQuery }),
+  paidFor: route('what was paid for a token block, if anything', object({}, { redemption: paidFor }), {
+    params: object({ record: hex(32) }),
   }),
   books: route("the bank's whole position, held to its journal", books),
   publications: route('all publications', list(publicationRow)),

@@ -283,6 +283,9 @@ describe('redemption and transfers', () => {
     )
     expect(books.transfers).toMatchObject([{ auditor: keyText(served.auditor), payee: keyText(vendor), amount: '8' }])
     expect(books.redemptions).toMatchObject([redeemed])
+    const [redemption] = books.redemptions as { record: string }[]
+    const paidFor = (record: string) => served.ask(served.operator, 'GET', `/redemptions/${record}`)
+    expect([await paidFor(redemption!.record), await paidFor('00'.repeat(32))]).toEqual([{ redemption }, {}])
     expect(books.check).toEqual({ sum: '0', holds: true, faults: [] })
   })
 

@@ -5,7 +5,9 @@ import { bytesEqual, bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../proto/statements.ts'
+import { isoTime } from '../../proto/time.ts'
 import { addMemberRoute } from '../shared/member-routes.ts'
+import { plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
 import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../shared/server.ts'
@@ -13,7 +15,14 @@ import { partyRoles } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import type { Bank } from './bank.ts'
 import { addChannelRoutes } from './channel-routes.ts'
-import { accountToJson, handedOutToJson, returnedToJson, statementToCsv, statementToJson } from './json.ts'
+import {
+  accountToJson,
+  handedOutToJson,
+  nextPageAfter,
+  returnedToJson,
+  statementToCsv,
+  statementToJson,
+} from './json.ts'
 import type { BankOperations } from './operations.ts'
 import { bankSchemas } from './schemas.ts'
 
@@ -39,7 +48,10 @@ const workOf = {
   transfer: (body: unknown): number => (body as { transfers: readonly unknown[] }).transfers.length,
 } as const
 
-type Format = { format?: 'json' | 'csv' }
+interface StatementQuery {
+  readonly format?: 'json' | 'csv'
+  readonly after?: string
+}
 
 /** Creates the routes of a bank. `operations` are its operator's, on the same bank. */
 export function createBankServer(bank: Bank, operations: BankOperations, options: ServerOptions): FastifyInstance {
@@ -60,7 +72,7 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
   void server.register((routes, _options, done) => {
     routes.get('/openapi.json', { config: { access: 'anyone' }, schema: { hide: true } }, () => server.swagger())
     addPartyRoutes(routes, bank)
-    addOperatorRoutes(routes, operations)
+    addOperatorRoutes(routes, operations, bank)
     addTokenRoutes(routes, operations)
     addChannelRoutes(routes, bank)
     addMemberRoute(routes, bank.book, () => bank.startedAt)
@@ -69,8 +81,12 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
   return server
 }
 
-async function sendStatement(reply: FastifyReply, { format }: Format, bank: Bank, key: AccountId): Promise<unknown> {
-  const statement = statementToJson(bank.account(key), await bank.statement(key))
+async function sendStatement(reply: FastifyReply, query: StatementQuery, bank: Bank, key: AccountId): Promise<unknown> {
+  const { format = 'json', after = '0' } = query
+  const statement = statementToJson(bank.account(key), await bank.statement(key, Number(after)))
+  const next = nextPageAfter(statement)
+  // RFC 8288
+  if (next !== undefined) reply.header('link', `<?format=${format}&after=${next}>; rel="next"`)
   if (format !== 'csv') return statement
   reply.type('text/csv; charset=utf-8')
   return statementToCsv(statement)
@@ -84,12 +100,12 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   server.get('/account', { config: parties, schema: bankSchemas.account }, request =>
     accountToJson(bank.account(accountOf(request))),
   )
-  server.get<{ Querystring: Format }>(
+  server.get<{ Querystring: StatementQuery }>(
     '/statement',
     { config: { ...parties, isScan: true }, schema: statement },
     (request, reply) => sendStatement(reply, request.query, bank, accountOf(request)),
   )
-  server.get<{ Params: { key: string }; Querystring: Format }>(
+  server.get<{ Params: { key: string }; Querystring: StatementQuery }>(
     '/statement/:key',
     { schema: statementOf },
     (request, reply) => sendStatement(reply, request.query, bank, request.params.key),
@@ -167,7 +183,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   )
 }
 
-function addOperatorRoutes(server: FastifyInstance, operations: BankOperations): void {
+function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, bank: Bank): void {
   const { openAccount, accounts, deposit, books } = bankSchemas
   server.post<{ Body: { certificate: string } }>('/accounts', { schema: openAccount }, request =>
     operations.open(request.body.certificate),
@@ -179,6 +195,10 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations):
     ({ body }) => operations.deposit(body.account, body.amount, body.reference),
   )
   server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
+  server.get<{ Params: { record: string } }>('/redemptions/:record', { schema: bankSchemas.paidFor }, ({ params }) => {
+    const redemption = bank.redemption(params.record)
+    return redemption ? { redemption: plain({ ...redemption, time: isoTime(redemption.time) }) } : {}
+  })
 }
 
 function addTokenRoutes(server: FastifyInstance, operations: BankOperations): void {

@@ -3,11 +3,20 @@ import { toHex } from '../../proto/bytes.ts'
 import { channelEscrow } from '../../proto/channel/terms.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { isPaidOut } from '../channel/escrow/rules.ts'
-import type { Account, Redemption } from './account-store.ts'
-import { type AccountId, channelOfAccount, type EntryKind, escrowAccount, isOwnAccount } from './accounts.ts'
+import { isDigest } from '../shared/payment.ts'
+import type { AccountStore, Redemption } from './account-store.ts'
+import {
+  type AccountId,
+  channelOfAccount,
+  type Entry,
+  type EntryKind,
+  escrowAccount,
+  isOwnAccount,
+} from './accounts.ts'
 import { neededFor } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
+import { statementRowsMax } from './json.ts'
 import { outstandingOf, type TokenCounts } from './token-use.ts'
 
 /** One line of a statement. */
@@ -68,33 +77,41 @@ export interface BooksReport {
   readonly redemptions: readonly Redemption[]
 }
 
-/** Returns the account's entries, oldest first. Throws `no_account`. */
-export async function statementOf({ accounts }: Context, account: AccountId): Promise<StatementRow[]> {
+/** Returns a page of the account's entries after the one with a number, oldest first. Throws `no_account`. */
+export async function statementOf({ accounts }: Context, account: AccountId, after: number): Promise<StatementRow[]> {
   if (!accounts.account(account)) throw noAccountError(account)
-  const rows: StatementRow[] = []
-  for await (const { number, time, kind, reference, postings } of accounts.entriesOf(account)) {
+  const entries = await accounts.entriesOf(account, after, statementRowsMax)
+  return entries.map(({ number, time, kind, reference, postings }) => {
     const { amount, balance } = postings.find(posting => posting.account === account)!
-    rows.push({ entry: number, time, kind, reference, amount, balance })
-  }
-  return rows
+    return { entry: number, time, kind, reference, amount, balance }
+  })
 }
 
 /** Returns the books, checked against the journal. */
 export async function reportBooks(context: Context): Promise<BooksReport> {
-  // in a turn, so that nothing changes between the rows that are read
-  return context.sequences.run(() => context.books.run(() => readBooks(context)))
+  const { accounts, sequences, books } = context
+  // Entries never change, so the bank goes on while they are read. The second run takes those that came during the first.
+  const replay = new Replay(accounts)
+  await replay.catchUp()
+  await replay.catchUp()
+  // the rest in a turn, so that nothing changes between the rows that are read
+  const position = await sequences.run(() => books.run(() => readPosition(context, replay)))
+  const redemptions = (await accounts.redemptions()).sort((a, b) => a.time - b.time)
+  return { ...position, transfers: replay.transfers, redemptions }
 }
 
-async function readBooks(context: Context): Promise<BooksReport> {
+async function readPosition(context: Context, replay: Replay): Promise<Omit<BooksReport, 'transfers' | 'redemptions'>> {
   const { accounts, tokens } = context
-  const [parties, publications, open, transfers, redemptions] = await Promise.all([
+  const [parties, publications, open] = await Promise.all([
     accounts.accounts(),
     publicationBooks(context),
     tokens.openOrders(),
-    transferRows(context),
-    accounts.redemptions(),
+    replay.catchUp(),
   ])
-  const { balances, faults } = await runJournal(context, parties, new Set(transfers.map(({ entry }) => entry)))
+  const { balances, faults } = replay
+  for (const account of new Set([...parties.map(({ key }) => key), ...balances.keys()]))
+    if ((accounts.balanceOf(account) ?? 0n) !== (balances.get(account) ?? 0n))
+      faults.push(`${isOwnAccount(account) ? 'own account ' : ''}${account} holds what the journal does not give`)
   const own = {
     cash: accounts.balanceOf('cash') ?? 0n,
     tokens: accounts.balanceOf('tokens') ?? 0n,
@@ -127,8 +144,6 @@ async function readBooks(context: Context): Promise<BooksReport> {
     openChannels,
     outstandingTokens: publications,
     check: { sum, holds: faults.length === 0, faults },
-    transfers,
-    redemptions: redemptions.sort((a, b) => a.time - b.time),
   }
 }
 
@@ -169,26 +184,35 @@ async function publicationBooks({ tokens, records }: Context): Promise<Publicati
   })
 }
 
-async function transferRows({ accounts }: Context): Promise<TransferRow[]> {
-  return (await accounts.transfers()).map(({ signed, auditor, entry }) => {
-    const { payload, payee, amount } = signed.statement
-    return { entry, time: accounts.entry(entry)!.time, auditor, payload, payee: toHex(payee), amount }
-  })
-}
+/** Recomputes every balance from the first entry of the journal, and finds the signed order of each transfer. */
+class Replay {
+  readonly balances = new Map<AccountId, bigint>()
+  readonly transfers: TransferRow[] = []
+  readonly faults: string[] = []
+  readonly #accounts: AccountStore
+  #count = 0
+  #last = 0
 
-/** Recomputes every balance from the first entry of the journal. `ordered` are the entries for which there is a signed transfer. */
-async function runJournal(
-  { accounts }: Context,
-  parties: readonly Account[],
-  ordered: ReadonlySet<number>,
-): Promise<{ balances: ReadonlyMap<AccountId, bigint>; faults: string[] }> {
-  const faults: string[] = []
-  const balances = new Map<AccountId, bigint>(parties.map(({ key }) => [key, 0n]))
-  let last = 0
-  for await (const { number, kind, postings } of accounts.journal()) {
-    last += 1
-    if (number !== last) faults.push(`entry ${number} where ${last} belongs`)
-    if (kind === 'transfer' && !ordered.has(number)) faults.push(`entry ${number} pays a vendor without an order`)
+  constructor(accounts: AccountStore) {
+    this.#accounts = accounts
+  }
+
+  /** Reads the entries that it has not read yet. */
+  async catchUp(): Promise<void> {
+    for await (const entry of this.#accounts.journal(this.#last)) this.#take(entry)
+  }
+
+  #take({ number, kind, scope, reference, time, postings }: Entry): void {
+    const { balances, faults } = this
+    this.#last = number
+    if (number !== ++this.#count) faults.push(`entry ${number} where ${this.#count} belongs`)
+    // the entry is what is being checked, so it may name anything
+    const mayBeOrdered = kind === 'transfer' && [scope, reference].every(isDigest)
+    const order = mayBeOrdered ? this.#accounts.transfer(scope, reference) : undefined
+    if (order?.entry === number) {
+      const { payload, payee, amount } = order.signed.statement
+      this.transfers.push({ entry: number, time, auditor: scope, payload, payee: toHex(payee), amount })
+    } else if (kind === 'transfer') faults.push(`entry ${number} pays a vendor without an order`)
     let sum = 0n
     for (const { account, amount, balance } of postings) {
       sum += amount
@@ -198,8 +222,4 @@ async function runJournal(
     }
     if (sum !== 0n) faults.push(`the postings of entry ${number} (${kind}) sum to ${sum}`)
   }
-  for (const [account, balance] of balances)
-    if ((accounts.balanceOf(account) ?? 0n) !== balance)
-      faults.push(`${isOwnAccount(account) ? 'own account ' : ''}${account} holds what the journal does not give`)
-  return { balances, faults }
 }

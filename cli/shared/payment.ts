@@ -241,9 +241,11 @@ export function returnFromJson(value: unknown, where: string): GivenBack {
   return signed
 }
 
+export const isDigest = (text: string): boolean => /^[0-9a-f]{64}$/.test(text)
+
 /** Checks a digest that somebody typed. Throws `bad_input`. */
 export function checkDigest(text: string): Digest {
-  if (/^[0-9a-f]{64}$/.test(text)) return text
+  if (isDigest(text)) return text
   throw new MupibError('bad_input', 'a payment is named by 64 hex characters')
 }
 

@@ -92,7 +92,6 @@ async function redemptionOf(dir: string, issuer: string, record: string): Promis
   // a block may hold tokens of several banks, and each pays only for its own
   if (home.name !== issuer) return undefined
   const bank = ownService(identityOf(home), running.http, { limitMs: silentMs })
-  const { redemptions } = await bank<{ redemptions: Redemption[] }>('GET', '/books')
-  const entry = redemptions.find(candidate => candidate.record === record)
+  const { redemption: entry } = await bank<{ redemption?: Redemption }>('GET', `/redemptions/${record}`)
   return entry && { time: entry.time, auditor: entry.auditor, record }
 }

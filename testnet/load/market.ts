@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { openAuditorHome } from '../../cli/auditor/home.ts'
+import { type StatementOfJson, wholeStatement } from '../../cli/bank/json.ts'
 import { identityOf } from '../../cli/shared/actor-home.ts'
 import { statOf } from '../../cli/shared/files.ts'
 import { ownService, signedCall } from '../../cli/shared/http.ts'
@@ -22,6 +23,10 @@ import type { Actor, NetworkFiles } from '../network/folders.ts'
 
 /** Calls a service as its operator. */
 export type Operator = ReturnType<typeof ownService>
+
+/** Returns all entries of the account of a key, given in hex. */
+export const statementAt = (bank: Operator, key: string): Promise<StatementOfJson> =>
+  wholeStatement(after => bank('GET', `/statement/${key}?after=${after}`))
 
 export interface Market {
   readonly files: NetworkFiles

@@ -1,11 +1,10 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
 import type { Reconciled } from '../../../cli/auditor/reconcile.ts'
-import type { StatementOfJson } from '../../../cli/bank/json.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { eventOf } from '../../../cli/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { Market, Operator } from '../../load/market.ts'
+import { type Market, type Operator, statementAt } from '../../load/market.ts'
 import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
 import type { WalletShopper } from '../../load/wallet-shopper.ts'
 import { actorNamed } from '../../network/folders.ts'
@@ -66,7 +65,7 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
 async function filledOrders({ banks }: Market, users: readonly WalletShopper[]): Promise<Set<string>> {
   const waiting = users.filter(({ openOrders }) => openOrders.length > 0)
   const statements = await Promise.all(
-    waiting.flatMap(({ key }) => [...banks.values()].map(bank => bank<StatementOfJson>('GET', `/statement/${key}`))),
+    waiting.flatMap(({ key }) => [...banks.values()].map(bank => statementAt(bank, key))),
   )
   const rows = statements.flatMap(statement => statement.rows)
   const isRefunded = (order: string): boolean =>

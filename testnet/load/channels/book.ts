@@ -1,4 +1,5 @@
 // Collects what clients observe of their channels and, at the end, how till and bank account for them.
+import type { StatementOfJson } from '../../../cli/bank/json.ts'
 import { identityOf, readOwnCertificate } from '../../../cli/shared/actor-home.ts'
 import { toMupibError } from '../../../cli/shared/errors.ts'
 import { ownService } from '../../../cli/shared/http.ts'
@@ -9,19 +10,8 @@ import type { Digest } from '../../../proto/hash.ts'
 import type { EventOf } from '../../experiments/checkers/inquiry.ts'
 import type { Seen } from '../../experiments/history.ts'
 import type { Actor } from '../../network/folders.ts'
-import type { Market } from '../market.ts'
+import { type Market, statementAt } from '../market.ts'
 import type { ChannelSeen } from './channel-shopper.ts'
-
-interface StatementRow {
-  readonly kind: string
-  readonly reference: string
-  readonly amount: string
-}
-
-interface Statement {
-  readonly account: { readonly balance: string }
-  readonly rows: readonly StatementRow[]
-}
 
 interface BankChannel {
   readonly status?: Omit<EventOf<'channelStatus'>, 'type' | 'at'>
@@ -100,10 +90,10 @@ export class ChannelBook {
 
   /** Reports balances, escrow and reputations from the bank's statements. */
   async #books({ bank }: Market, till: Actor, clients: readonly Actor[]): Promise<void> {
-    const statements = new Map<string, Statement>()
+    const statements = new Map<string, StatementOfJson>()
     for (const { name, certificateFile } of [till, ...clients]) {
       const key = toHex(readOwnCertificate(certificateFile).facts.publicKey)
-      const statement = await bank<Statement>('GET', `/statement/${key}`)
+      const statement = await statementAt(bank, key)
       const { reputation } = await bank<{ reputation: number }>('GET', `/reputation/${key}`)
       statements.set(name, statement)
       const deposited = sumOf(statement, 'deposit')
@@ -123,7 +113,7 @@ export class ChannelBook {
   }
 }
 
-const sumOf = ({ rows }: Statement, kind: string, reference?: string): string =>
+const sumOf = ({ rows }: StatementOfJson, kind: string, reference?: string): string =>
   rows
     .filter(row => row.kind === kind && (reference === undefined || row.reference === reference))
     .reduce((sum, { amount }) => sum + BigInt(amount), 0n)
