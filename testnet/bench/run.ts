@@ -22,6 +22,7 @@ const benches: Readonly<Record<string, Bench>> = {
   console: async (...run) => (await import('./console.ts')).benchConsole(...run),
   locks: async (_options, ...run) => (await import('./locks.ts')).benchLocks(...run),
   channel: async ({ seconds }, ...run) => (await import('./channel.ts')).benchChannel(seconds, ...run),
+  claims: async (...run) => (await import('./claims.ts')).benchClaims(...run),
   crypto: async ({ seconds }) => (await import('./crypto.ts')).benchCrypto(Math.min(seconds, 5)),
 }
 
