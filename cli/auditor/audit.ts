@@ -76,7 +76,7 @@ async function auditBlocks(auditor: Auditor): Promise<{ checks: Check[]; redempt
   const redemptions: RedeemedRow[] = []
   const sums = { blocks: 0, proved: 0, settled: 0n, accounted: 0n, consumed: 0n, received: 0n }
   const open = auditor.outbox.openRedemptions()
-  for await (const { user, number, books } of money.blockBooks()) {
+  for await (const { user, number, books } of auditor.blockBooks()) {
     const label = `block ${number} of ${user}`
     sums.blocks += 1
     const consumed = consumedOf(auditor, user, number, keys)

@@ -142,6 +142,11 @@ export class Auditor {
     return this.context.store.blockAnswer(user, number)
   }
 
+  /** Yields the books of one user's blocks, or of all. */
+  blockBooks(user?: string): ReturnType<Settling['blockBooks']> {
+    return this.#parts.settling.blockBooks(user)
+  }
+
   status(): Record<string, unknown> {
     const { queues, intake, outbox, channels, client } = this.#parts
     const states = [...queues.states().values()]

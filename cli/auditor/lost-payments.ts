@@ -96,7 +96,7 @@ export class LostPayments {
   ): void {
     const { authorizations, settling, queues } = this.#parts
     const { payment } = kept
-    const { store, home } = this.#context
+    const { store, money, home } = this.#context
     const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
     if (!approval) {
       void this.#context.write([keep, authorizations.rule(digest, { answer: 'declined', reason: storeLost })])
@@ -116,7 +116,8 @@ export class LostPayments {
       settling.restore({ payload: digest, vendor: payee, vendorName: vendor.name, worth, transfer }),
     ]
     if (!isOpen) {
-      void this.#context.write([...changes(), settling.bookAgain(user, approval.statement.block)])
+      const stale = { operations: [money.putStaleBooks(user, approval.statement.block, true)] }
+      void this.#context.write([...changes(), stale])
       return
     }
     const taken = { payment, vendor: vendor.facts.publicKey, worth }

@@ -8,7 +8,7 @@ import type { SignedStatement, StatementJson, Transfer } from '../../proto/state
 import { statementToJson } from '../../proto/statements.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { toJson } from '../shared/output.ts'
-import { decodeJson, drop, numberAt, put, putNumber } from '../shared/rows.ts'
+import { decodeJson, drop, listRows, numberAt, put, putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import type { VendorTotals } from './settlement.ts'
 
@@ -228,6 +228,16 @@ export class MoneyStore {
 
   putBlockBooks(user: string, number: number, books: KeptBlockBooks): WriteOp {
     return put(actorKey(actorPrefixes.blockBooks, user, number), encode(books))
+  }
+
+  putStaleBooks(user: string, number: number, isStale: boolean): WriteOp {
+    return (isStale ? put : drop)(actorKey(actorPrefixes.staleBooks, user, number))
+  }
+
+  /** Returns the blocks whose books have to be made again. */
+  staleBooks(): Promise<{ user: string; number: number }[]> {
+    const range = actorRange(actorPrefixes.staleBooks)
+    return listRows(this.#database, range, key => ({ user: toHex(key.subarray(1, 33)), number: numberOfKey(key) }))
   }
 
   /** Yields the books of one user or of all, in order of their keys, with each user's blocks in order. */

@@ -359,3 +359,26 @@ it('a till brings back its newest sales first, several at once, and after a fail
   expect(noteSale).toHaveBeenCalledTimes(3)
   await queuedAgain(auditor, 3)
 })
+
+it('the books of a lost block count each of its sales once, however they come back', async () => {
+  const first = await world.auditor(20)
+  const { till } = await world.till('kiosk')
+  const wallet = await world.wallet('alice', 6)
+  await wallet.withdraw(6)
+  // the vendor has no account, so only its till has the transfers
+  await buy(wallet, 2n, 2n, 2n)
+  await first.flush()
+  const booksOf = async (auditor: Auditor) => (await auditor.blockBooks().next()).value.books
+  const before = await booksOf(first)
+  expect(before).toMatchObject({ paid: 4n, vendors: [{ name: 'kiosk', payments: 3 }] })
+  const { present } = Auditors.prototype
+  const twice = vi.spyOn(Auditors.prototype, 'present').mockImplementation(function (this: Auditors, sale) {
+    return Promise.all([present.call(this, sale), present.call(this, sale)]).then(([answer]) => answer)
+  })
+  onTestFinished(() => twice.mockRestore())
+  const auditor = await world.restartAuditor(wipe, true)
+  await vi.waitUntil(() => till.store.lossOf('auditor') === auditor.context.store.recoveredAt(), 15_000)
+  expect(await booksOf(auditor)).toEqual(before)
+  expect(auditor.outbox.openTransfers()).toHaveLength(3)
+  expect(await auditor.context.money.staleBooks()).toEqual([])
+})

@@ -96,7 +96,7 @@ const shown = <T extends { readonly risk: bigint; readonly grossLoss: bigint }>(
 /** `auditor risk`: each user's risk, summed over the decided blocks, and the exposure now. */
 export async function riskJson(auditor: Auditor): Promise<Json[]> {
   const sums = new Map<string, typeof zeroSums & typeof zeroCounts>()
-  for await (const { user, books } of auditor.context.money.blockBooks())
+  for await (const { user, books } of auditor.blockBooks())
     sums.set(user, addBooks(sums.get(user) ?? { ...zeroCounts, ...zeroSums }, books))
   return [...auditor.queues.states()].map(([user, state]) => ({
     ...personJson(auditor, user),
@@ -123,7 +123,7 @@ export async function userRiskJson(auditor: Auditor, user: string): Promise<Json
   if (!state) throw new MupibError('not_found', `user ${user} has not paid here`)
   let total = { ...zeroCounts, ...zeroSums }
   const blocks: Json[] = []
-  for await (const { number, books } of auditor.context.money.blockBooks(user)) {
+  for await (const { number, books } of auditor.blockBooks(user)) {
     total = addBooks(total, books)
     const redeemed = await auditor.context.money.redeemed(user, number)
     const paidBy = redeemed.map(({ bank, amount, time }) => ({ bank, amount, time: isoTime(time) }))
@@ -138,7 +138,7 @@ export async function userRiskJson(auditor: Auditor, user: string): Promise<Json
 export async function booksJson(auditor: Auditor): Promise<Json> {
   const { money } = auditor.context
   let total = { ...zeroCounts, ...zeroSums }
-  for await (const { books } of money.blockBooks()) total = addBooks(total, books)
+  for await (const { books } of auditor.blockBooks()) total = addBooks(total, books)
   const totals = await money.vendorTotals()
   const vendors = new Map<string, { name: string; payments: number; worth: bigint }>()
   let all = { payments: 0, worth: 0n, paid: 0n }

@@ -11,9 +11,10 @@ import {
   type TokenVerdict,
   type TransactionVerdict,
 } from '../../proto/verdict.ts'
+import { partsOf } from '../shared/parts.ts'
 import type { Change, Context } from './context.ts'
 import { type BankExposure, isBanksFault, type Worth } from './exposure.ts'
-import type { OpenRedemption, Settlement, VendorShare } from './money-store.ts'
+import type { MoneyStore, OpenRedemption, Settlement, VendorShare } from './money-store.ts'
 import { blockRisk } from './risk.ts'
 import type { OpenPayment } from './rules.ts'
 import { blockBooks, type DecidedPayment, emptyTotals, settlePayment, type VendorTotals } from './settlement.ts'
@@ -47,6 +48,9 @@ interface RestoredPayment {
   /** True if the bank has carried out the transfer. */
   readonly isPaid?: boolean
 }
+
+/** Blocks whose books are made again in one write. */
+const bookedAtOnce = 8
 
 export class Settling {
   readonly #context: Context
@@ -90,17 +94,21 @@ export class Settling {
     const isNew = transfer !== undefined && before?.transfer === undefined
     const totals = this.#totals.get(payee) ?? emptyTotals
     const due = amount * 10_000n
-    const change = this.#put(
-      { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now(), transfer },
+    const settlement = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now(), transfer }
+    const { operations, done } = this.#put(
+      settlement,
       isNew ? { due: totals.due + due, paid: totals.paid + amount } : undefined,
       isNew && !isPaid,
     )
-    if (!isNew || !isPaid) return change
+    const paid =
+      isNew && isPaid ? [this.#context.money.putTransferred(payload, transfer.statement.bank, Date.now())] : []
     return {
-      operations: [
-        ...change.operations,
-        this.#context.money.putTransferred(payload, transfer.statement.bank, Date.now()),
-      ],
+      operations: [...operations, ...paid],
+      done: () => {
+        // its block may be booked already, or never be
+        if (this.#recent.get(payload) === settlement) this.#recent.delete(payload)
+        done?.()
+      },
     }
   }
 
@@ -139,10 +147,11 @@ export class Settling {
   /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. */
   book(decided: DecidedBlock, isRedeemable = true): Change {
     const due = isRedeemable ? this.#redemptionsOf(decided) : []
+    const books = [...this.#putLosses(decided), this.#putBooks(decided)]
+    for (const { payload } of decided.transactions) this.#recent.delete(payload)
     return {
       operations: [
-        ...this.#putLosses(decided),
-        this.#putBooks(decided),
+        ...books,
         ...due.map(([number, redemption]) => this.#context.money.putOpenRedemption(number, redemption)),
       ],
       done: () => {
@@ -151,20 +160,32 @@ export class Settling {
     }
   }
 
-  /** Books a decided block again, with its payments as they are settled now. */
-  bookAgain(user: string, number: number): Change {
-    const kept = this.#context.store.blockAnswer(user, number)
-    if (!kept) return { operations: [] }
+  /**
+   * Yields the books of one user's blocks or of all. Those with restored payments are made again first, and not with each
+   * payment, which would take minutes for a large block.
+   */
+  async *blockBooks(user?: string): ReturnType<MoneyStore['blockBooks']> {
+    const { money } = this.#context
+    for (const part of partsOf(await money.staleBooks(), bookedAtOnce))
+      await this.#context.write(part.map(stale => this.#bookAgain(stale.user, stale.number)))
+    yield* money.blockBooks(user)
+  }
+
+  #bookAgain(user: string, number: number): Change {
+    const { store, money } = this.#context
+    const operations = [money.putStaleBooks(user, number, false)]
+    const kept = store.blockAnswer(user, number)
+    if (!kept) return { operations }
     const { header, recordLeaf, transactionLeaves } = kept.answer
     const { record } = decodeRecordVerdict(recordLeaf)
     const transactions = transactionLeaves.map(decodeTransactionVerdict)
-    return { operations: [this.#putBooks({ user, number, record, height: decodeHeader(header).height, transactions })] }
+    const { height } = decodeHeader(header)
+    return { operations: [...operations, this.#putBooks({ user, number, record, height, transactions })] }
   }
 
   #putBooks({ user, number, record, height, transactions }: DecidedBlock): WriteOp {
     const settled = transactions.flatMap(verdict => {
       const settlement = this.#settlement(verdict.payload)
-      this.#recent.delete(verdict.payload)
       return settlement ? [{ settlement, verdict }] : []
     })
     const decided = settled.map(({ settlement, verdict }) => this.#decidedPayment(settlement, verdict))
