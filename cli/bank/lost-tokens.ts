@@ -29,8 +29,11 @@ async function findShares(
 ): Promise<Share[]> {
   const { network, signer: bank, number: publication, value, issuedAt, payBy, expiry, hashes } = record
   const shared = { bank, publication, value, issuedAt, payBy, expiry }
-  const holders = accounts.map(bytesOfHex).map(holder => {
-    return { holder, digest: groupDigest(bytesOfHex(network), { ...shared, holder }) }
+  // made when they are needed: a search ends at the right one
+  const holders: { readonly holder: Uint8Array; readonly digest: Uint8Array }[] = []
+  const candidateOf = (holder: Uint8Array) => ({
+    holder,
+    digest: groupDigest(bytesOfHex(network), { ...shared, holder }),
   })
   const hasher = new TokenHasher()
   let signed = 0
@@ -44,7 +47,10 @@ async function findShares(
     return isPublished
   }
   const holderAt = async (index: number) => {
-    for (const candidate of holders) if (await holds(candidate, index)) return candidate
+    for (const [at, account] of accounts.entries()) {
+      holders[at] ??= candidateOf(bytesOfHex(account))
+      if (await holds(holders[at], index)) return holders[at]
+    }
     return undefined
   }
   const found: Share[] = []
