@@ -1,6 +1,7 @@
 // The time that tills have to bring back the sales of a lost store. After it, the auditor frees the tokens of payments that
 // nobody has shown, and bears the loss of those that still come. So only time counts in which tills could have shown them.
 // See docs/decisions/lost-stores.md.
+import { timerMsUntil } from '../shared/timers.ts'
 import type { AuditorStore } from './store.ts'
 
 /** What each sale that comes back adds, in milliseconds: several times what it takes, so that no history is too long. */
@@ -25,16 +26,16 @@ export class SalesWindow {
     if (!this.#store.awaitsSales()) return
     this.#until = Date.now() + this.#lengthMs
     const watch = (): void => {
-      const leftMs = this.end() - Date.now()
-      if (leftMs < 0) onServed()
-      else this.#timer = setTimeout(watch, Math.min(leftMs, this.#lengthMs) + 1).unref()
+      const end = this.end()
+      if (Date.now() > end) onServed()
+      else this.#timer = setTimeout(watch, timerMsUntil(end + 1)).unref()
     }
     watch()
   }
 
   /** Returns its last moment as far as is known now, in milliseconds since 1970. */
   end(): number {
-    // the clock may have been set back, and sales that came fast must not add hours
+    // the clock may have been set back
     this.#until = Math.min(this.#until, Date.now() + this.#lengthMs)
     return Math.max(this.#until, this.#store.recoveredAt() + this.#lengthMs)
   }
