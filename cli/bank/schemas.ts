@@ -6,6 +6,7 @@ import {
   amount,
   anyHex,
   count,
+  countText,
   hex,
   list,
   number,
@@ -57,10 +58,7 @@ const statementRow = object({
 })
 const statementAbout = `entries of an account, oldest first. A page has ${statementRowsMax} at most; ask again with after= its last entry. format=csv gives text/csv`
 const statementPage = object({ account, rows: list(statementRow) })
-const statementQuery = object(
-  {},
-  { format: { type: 'string', enum: ['json', 'csv'] }, after: { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } },
-)
+const statementQuery = object({}, { format: { type: 'string', enum: ['json', 'csv'] }, after: countText })
 const publicationRow = object({
   publication: number,
   tokens: number,
@@ -171,7 +169,7 @@ export const bankSchemas = {
     'up to when the books went at every start after a time, and whether one was a recovery',
     object({ booksUpTo: count, hasRecovered: { type: 'boolean' } }),
     {
-      querystring: object({ after: { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } }),
+      querystring: object({ after: countText }),
     },
   ),
   transfers: route(

@@ -5,20 +5,19 @@ import { toHex } from '../../proto/bytes.ts'
 import { limits } from '../../proto/limits.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { authorityKinds, type MemberBook, pageMax } from './member-book.ts'
-import { anyHex, count, list, object, route } from './schemas.ts'
+import { anyHex, count, countText, list, object, route } from './schemas.ts'
 
 /** How long a request waits for news, in milliseconds. */
 const waitMs = 30_000
 
 const page = object({ records: list(anyHex(limits.recordBytes), pageMax, 1), answer: anyHex(limits.clientFrameBytes) })
-const number = { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } as const
 const schema = route(
   "the authority's records after those that the caller knows, by their numbers; wait=1 waits for one",
   object({}, { membership: page, revocation: page, recoveredAt: count }),
   {
     querystring: object(
-      { membership: number, revocation: number },
-      { recoveredAt: number, newest: { type: 'string' }, wait: { type: 'string', enum: ['0', '1'] } },
+      { membership: countText, revocation: countText },
+      { recoveredAt: countText, newest: { type: 'string' }, wait: { type: 'string', enum: ['0', '1'] } },
     ),
   },
 )

@@ -9,6 +9,8 @@ export const amount = { type: 'string', pattern: '^(0|[1-9][0-9]{0,18})$', descr
 export const signedAmount = { type: 'string', pattern: '^(0|-?[1-9][0-9]{0,18})$', description: 'minor units' } as const
 export const time = { type: 'string', format: 'date-time' } as const
 export const count = { type: 'integer', minimum: 0 } as const
+/** A count in a query, where everything is text. */
+export const countText = { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } as const
 export const text = { type: 'string' } as const
 export const number = { type: 'integer', minimum: 1 } as const
 

@@ -1,7 +1,7 @@
 // JSON schemas for the routes of channels, the same at banks and auditors.
 import { limits } from '../../../proto/limits.ts'
 import { channelStates, settledBy } from '../../../proto/verdict.ts'
-import { amount, anyHex, count, hex, list, object, proof, route, time } from '../../shared/schemas.ts'
+import { amount, anyHex, count, countText, hex, list, object, proof, route, time } from '../../shared/schemas.ts'
 
 const status = object(
   {
@@ -50,7 +50,7 @@ export const channelSchemas = {
       querystring: object(
         {},
         {
-          after: { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' },
+          after: countText,
           wait: { type: 'string', enum: ['0', '1'] },
         },
       ),
