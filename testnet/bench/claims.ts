@@ -4,14 +4,10 @@ import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { payIn } from '../../cli/channel/paying.ts'
 import { WalletChannels } from '../../cli/channel/wallet-channels.ts'
-import { identityOf } from '../../cli/shared/actor-home.ts'
-import { ownService } from '../../cli/shared/http.ts'
-import { serviceNamed } from '../../cli/shared/services.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
-import { openVendorHome } from '../../cli/vendor/home.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { openMarket, openUser } from '../load/market.ts'
+import { type Operator, openMarket, openUser, tillOperator } from '../load/market.ts'
 import { actorNamed } from '../network/folders.ts'
 import { type Progress, upNetwork } from '../network/network.ts'
 import { inScratch } from '../shared/scratch.ts'
@@ -40,7 +36,7 @@ async function openPaid(wallet: WalletChannels, until: number, signal: AbortSign
  * Resolves when the till knows that a channel is settled. Throws `bug` unless it got its payment. The wallets could
  * wait without polling, but each would check the news of all channels, which takes longer than the claims.
  */
-async function claimed(till: ReturnType<typeof ownService>, channel: Digest, signal: AbortSignal): Promise<void> {
+async function claimed(till: Operator, channel: Digest, signal: AbortSignal): Promise<void> {
   for (;;) {
     const { paid } = await till<{ paid?: string }>('GET', `/channels/${channel}`)
     if (paid === '1') return
@@ -66,8 +62,7 @@ export function benchClaims(options: BenchOptions, progress: Progress, signal: A
       const all = (await Promise.all(wallets.map(wallet => openPaid(wallet, until, signal)))).flat()
 
       progress(`ending ${all.length} channels at once`)
-      const operator = identityOf(openVendorHome(actorNamed(network.files, vendor).folder))
-      const till = ownService(operator, serviceNamed(network.files.servicesFile, vendor, 'vendor').base)
+      const till = tillOperator(network.files, actorNamed(network.files, vendor))
       const begun = performance.now()
       await Promise.all(all.map(channel => till('POST', `/channels/${channel}/close`)))
       for (const channel of all) await claimed(till, channel, signal)

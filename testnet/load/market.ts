@@ -52,6 +52,10 @@ function withPresentKey({ certificateFile }: Actor, connect: () => Operator): Op
   }
 }
 
+/** Calls a till as its operator. */
+export const tillOperator = ({ servicesFile }: NetworkFiles, { name, folder }: Actor): Operator =>
+  ownService(identityOf(openVendorHome(folder)), serviceNamed(servicesFile, name, 'vendor').base)
+
 const auditorOperator = ({ servicesFile }: NetworkFiles, { name, folder }: Actor): Operator =>
   ownService(identityOf(openAuditorHome(folder)), serviceNamed(servicesFile, name, 'auditor').base)
 

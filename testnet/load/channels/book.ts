@@ -1,16 +1,13 @@
 // Collects what clients observe of their channels and, at the end, how till and bank account for them.
 import type { StatementOfJson } from '../../../cli/bank/json.ts'
-import { identityOf, readOwnCertificate } from '../../../cli/shared/actor-home.ts'
+import { readOwnCertificate } from '../../../cli/shared/actor-home.ts'
 import { toMupibError } from '../../../cli/shared/errors.ts'
-import { ownService } from '../../../cli/shared/http.ts'
-import { serviceNamed } from '../../../cli/shared/services.ts'
-import { openVendorHome } from '../../../cli/vendor/home.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/hash.ts'
 import type { EventOf } from '../../experiments/checkers/inquiry.ts'
 import type { Seen } from '../../experiments/history.ts'
 import type { Actor } from '../../network/folders.ts'
-import { type Market, statementAt } from '../market.ts'
+import { type Market, statementAt, tillOperator } from '../market.ts'
 import type { ChannelSeen } from './channel-shopper.ts'
 
 interface BankChannel {
@@ -67,8 +64,7 @@ export class ChannelBook {
   }
 
   async #served(market: Market, till: Actor): Promise<void> {
-    const { base } = serviceNamed(market.files.servicesFile, till.name, 'vendor')
-    const asTill = ownService(identityOf(openVendorHome(till.folder)), base)
+    const asTill = tillOperator(market.files, till)
     const { channels } = await asTill<{ channels: TillChannel[] }>('GET', '/channels')
     for (const { channel, here } of channels)
       this.#services.set(channel, { ...(this.#services.get(channel) ?? nothing), delivered: here.served })
