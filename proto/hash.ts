@@ -56,6 +56,7 @@ export const domains = {
   lockBatch: 'mupib/1/lock-batch',
   member: 'mupib/1/member',
   orderName: 'mupib/1/order-name',
+  sealedOrders: 'mupib/1/sealed-orders',
 } as const
 
 export type Domain = keyof typeof domains

@@ -29,6 +29,8 @@ export const limits = {
   sharedSignature: 32,
   /** Tokens in one publication. */
   publicationTokens: 16_384,
+  /** Bytes of what a publication says about its orders. */
+  sealedOrdersBytes: 256 * KiB,
   /** Tokens in one token block or return. */
   blockTokens: 2_048,
   /** Transactions in one token block. */

@@ -215,6 +215,13 @@ it('records: digest and bytes', () => {
   `)
 })
 
+it('a publication with sealed orders', () => {
+  const publication = records.find(record => record.kind === 'publication')!
+  expect(signRecord({ ...publication, sealedOrders: Uint8Array.of(1, 2, 3) }, bank).digest).toMatchInlineSnapshot(
+    `"238b978afe091bd1a1f44aef6ac11ac971ad6c2051c7dfe11d33bc0e9dc5df27"`,
+  )
+})
+
 it('tokens and payments', () => {
   expect({
     group: toHex(groupBytes),

@@ -1,7 +1,7 @@
 // Records: each content has one encoding, the digest does not cover the signature, and no input causes a crash.
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { concatBytes, Writer } from './bytes.ts'
+import { concatBytes, toHex, Writer } from './bytes.ts'
 import { limits } from './limits.ts'
 import {
   decodeRecord,
@@ -96,6 +96,13 @@ describe('limits', () => {
     code(signed(groups.u16(limits.blockGroups + 1))).toEqual({ code: 'too_large' })
     const transactions = heading(5).fixed(new Uint8Array(32), 32).u8(0).u8(0).u16(0)
     code(signed(transactions.u16(limits.blockTransactions + 1))).toEqual({ code: 'too_large' })
+  })
+  it('reads the sealed orders of a publication, up to their limit', () => {
+    const [publication] = fc.sample(arbitraryRecords.publication, { numRuns: 1, seed: 1 })
+    const sealing = (length: number) => signRecord({ ...publication!, sealedOrders: new Uint8Array(length) }, key)
+    for (const length of [0, limits.sealedOrdersBytes])
+      expect(toHex(encode(decodeRecord(sealing(length).bytes)))).toBe(toHex(sealing(length).bytes))
+    code(sealing(limits.sealedOrdersBytes + 1).bytes).toEqual({ code: 'too_large' })
   })
   it('refuses a record without whole tokens, or with one of no group', () => {
     const sample = <K extends RecordKind>(kind: K) =>

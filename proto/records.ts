@@ -84,6 +84,8 @@ export interface Publication extends Heading {
   readonly expiry: number
   /** 32 bytes for each token, concatenated. */
   readonly hashes: Uint8Array
+  /** Who ordered the tokens, encrypted for the bank itself. It means nothing to the ledger, and old ones lack it. */
+  readonly sealedOrders?: Uint8Array
 }
 
 /** Unspent tokens that a bank takes back from one holder. */
@@ -195,13 +197,8 @@ export function recordContent(record: LedgerRecord): Uint8Array {
     case 'revocation':
       return writer.digest(record.certificate).text(record.reason).finish()
     case 'publication':
-      return writer
-        .u64(record.value)
-        .u64(record.issuedAt)
-        .u64(record.payBy)
-        .u64(record.expiry)
-        .bytes(record.hashes)
-        .finish()
+      writer.u64(record.value).u64(record.issuedAt).u64(record.payBy).u64(record.expiry).bytes(record.hashes)
+      return (record.sealedOrders ? writer.bytes(record.sealedOrders) : writer).finish()
     case 'return':
       writer.fixed(record.user, 32)
       writeGroups(writer, record.groups)
@@ -271,7 +268,8 @@ function readPublication(reader: Reader, heading: Heading): Publication {
   const hashes = reader.bytes(limits.publicationTokens * 32)
   if (hashes.length === 0 || hashes.length % 32 !== 0)
     throw new MupibError('malformed', 'a publication holds 32 bytes for each token, and at least one token')
-  return { kind: 'publication', ...heading, value, issuedAt, payBy, expiry, hashes }
+  const record = { kind: 'publication', ...heading, value, issuedAt, payBy, expiry, hashes } as const
+  return reader.remaining === 0 ? record : { ...record, sealedOrders: reader.bytes(limits.sealedOrdersBytes) }
 }
 
 /** Where a decoded token block keeps its payments. Copies made with `...` do not have it. */

@@ -10,6 +10,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { renewCertificate } from '../../proto/issuing.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
+import { BankStore } from '../bank/store.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { endMember, identify, openAccount } from '../testing/bank.ts'
@@ -147,6 +148,8 @@ it('a user gets the tokens of an order that somebody sent again after the bank h
   const wallet = await world.wallet('alice', 20)
   await world.restartBank(keepCopy)
   const { order } = await wallet.withdraw(10)
+  // as if the bank lacked the key for its lost publication
+  vi.spyOn(BankStore.prototype, 'unclaimed').mockResolvedValueOnce([])
   await world.restartBank(restoreCopy, true)
   await world.bank.issueFinal({ holder: wallet.home.key.publicKey, count: 10, order })
   for (let time = 0; time < 2; time++) await wallet.recover(true)

@@ -34,7 +34,6 @@ import { noAccountError } from './errors.ts'
 import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
 import { Issuing, tokensOf } from './issuing.ts'
-import { chargeLostTokens, claimLostTokens, noteSearched } from './lost-tokens.ts'
 import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
@@ -203,12 +202,7 @@ export class Bank {
    */
   async openAccount(certificate: Certificate): Promise<AccountWithBalance> {
     const key = this.accountOf(certificate)
-    // first, so that the account has no money to spend before it is known what it owes
-    await claimLostTokens(this.#context, [key, ...certificate.replacedKeys])
-    return this.#bringIn(key, async () => {
-      await openAccount(this.#context, certificate)
-      await noteSearched(this.#context, key)
-    })
+    return this.#bringIn(key, () => openAccount(this.#context, certificate))
   }
 
   /**
@@ -269,7 +263,6 @@ export class Bank {
    */
   async issue(request: IssueRequest): Promise<{ publication: number; count: number; order: string }> {
     const order = { ...request, order: request.order ?? randomBytes(orderBytes).toString('hex') }
-    await chargeLostTokens(this.#context, toHex(order.holder))
     return { publication: await this.#issuing.issue(order), count: order.count, order: order.order }
   }
 
@@ -294,7 +287,6 @@ export class Bank {
    */
   async ordersOf(holder: Uint8Array): Promise<PaidOrder[]> {
     const { tokens } = this.#context
-    await chargeLostTokens(this.#context, toHex(holder))
     const now = Date.now()
     const orders = await tokens.ordersOf(toHex(holder))
     const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? now) >= now
@@ -375,8 +367,7 @@ export class Bank {
   }
 
   /** Takes escrow and opens a channel. Throws like `Channels.open`. */
-  async openChannel(request: OpeningRequest): Promise<ChannelShown> {
-    await chargeLostTokens(this.#context, toHex(request.terms.client))
+  openChannel(request: OpeningRequest): Promise<ChannelShown> {
     return this.#channels.open(request)
   }
 

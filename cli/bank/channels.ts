@@ -30,7 +30,7 @@ import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { fundsError, noAccountError } from './errors.ts'
-import { collectDebts } from './lost-tokens.ts'
+import { collectDebt } from './lost-tokens.ts'
 import { isFormerKey } from './reputation.ts'
 import { checkReputation } from './reputation-store.ts'
 
@@ -229,9 +229,9 @@ export class Channels implements ChannelOwner {
    * due. Call it only in a turn of `books`.
    */
   async settleLost(): Promise<void> {
-    const { channels } = this.#context
-    await collectDebts(this.#context)
+    const { channels, tokens } = this.#context
     const draft = this.#context.draft()
+    for (const debtor of (await tokens.debts()).keys()) collectDebt(this.#context, draft, debtor)
     for (const channel of await channels.unbacked()) this.#back(draft, channels.file(channel)!)
     await this.#context.write(draft.operations)
   }

@@ -3,7 +3,7 @@
 
 import { createSignatureCheck } from '../../node/checked-signatures.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
-import { Turn, TurnOfEach } from '../../node/turn.ts'
+import { Turn } from '../../node/turn.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
@@ -39,10 +39,6 @@ export class Context {
   readonly sequences = new Turn()
   /** Balances and the use of tokens change in these turns. */
   readonly books = new Turn()
-  /** Holders of lost tokens are searched in these turns. A turn of `books` may run inside one. */
-  readonly searches = new Turn()
-  /** Requests of a holder wait here for the one search that they need. */
-  readonly holders = new TurnOfEach<AccountId>()
   readonly #failure = withResolvers<never>()
   /** Rejects if the bank cannot continue because a write failed. */
   readonly failed = this.#failure.promise
@@ -108,7 +104,6 @@ export class Context {
   async close(): Promise<void> {
     await this.sequences.close()
     await this.books.close()
-    await this.searches.close()
     await this.#database.close()
   }
 }

@@ -5,7 +5,7 @@ import type { WriteOp } from '../../node/storage/database.ts'
 import { stoppedError, TurnOfEach } from '../../node/turn.ts'
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { signatureBytes } from '../../proto/keys.ts'
+import { type SigningKey, signatureBytes } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { createAmount } from '../../proto/money.ts'
 import { type Publication, signRecord } from '../../proto/records.ts'
@@ -15,12 +15,13 @@ import { type AccountId, issueEvent, refundEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { fundsError, noAccountError } from './errors.ts'
 import type { IssuePolicy } from './policy.ts'
-import { checkOrder, type HolderShare, nextPublication, type TokenOrder } from './rules.ts'
+import { checkOrder, type HolderShare, nextPublication, sealedOrderBytes, type TokenOrder } from './rules.ts'
+import { sealOrders } from './sealed-orders.ts'
 import type { BankRecords, Issued, PaidOrder } from './store.ts'
 import { createTokenUse } from './token-use.ts'
 
 /** Tokens signed between two turns of the event loop. */
-export const signedAtOnce = 256
+const signedAtOnce = 256
 
 type Waiter = PaidOrder & { readonly resolve: () => void; readonly reject: (error: unknown) => void }
 
@@ -90,7 +91,7 @@ export class Issuing {
     const posted = draft.post(issueEvent({ reference: order.order, time, amount: createAmount(amount) }, account))
     if (posted.outcome === 'no_account') throw noAccountError(account)
     if (!('entry' in posted)) throw fundsError(posted.balance, amount)
-    this.#context.shares.take(account, order.count * 32)
+    this.#context.shares.take(account, order.count * 32 + sealedOrderBytes)
     const paid = { ...order, amount, entry: posted.entry.number, publication: 0, refusal: undefined }
     await this.#context.write([...draft.operations, ...this.#context.tokens.putOrder(paid)])
     return paid
@@ -136,14 +137,14 @@ export class Issuing {
     const open = waiting.filter(({ holder, order }) => store.order(toHex(holder), order)!.publication === 0)
     if (open.length === 0) return
     const { taken: shares, tokens } = nextPublication(open)
-    const { number, previous } = this.#records.next('publication')
     const { payByMs, settlementMs } = home.own.lifetime
     const issuedAt = Date.now()
     const times = { issuedAt, payBy: issuedAt + payByMs, expiry: issuedAt + payByMs + settlementMs }
-    const shared = { bank: home.fingerprint, publication: number, value: this.#value, ...times }
-    const { hashes, signatures } = await this.#sign(shared, shares, tokens)
-    const heading = { network: home.network, signer: home.fingerprint, number, previous }
-    const content: Publication = { kind: 'publication', ...heading, value: this.#value, ...times, hashes }
+    const { number, previous } = this.#records.next('publication')
+    const terms = { network: home.network, signer: home.fingerprint, number, previous, value: this.#value, ...times }
+    const { hashes, signatures } = await signTokens(this.#context, terms, shares, home.key)
+    const sealedOrders = sealOrders(shares, hashes, home.key)
+    const content: Publication = { kind: 'publication', ...terms, hashes, sealedOrders }
     const record = signRecord(content, home.key)
     await this.#context.write([
       store.putPublication({ record, shares, signatures }),
@@ -153,31 +154,6 @@ export class Issuing {
     ])
     this.#records.append('publication', record)
     log({ kind: 'issued', publication: number, tokens })
-  }
-
-  async #sign(
-    shared: Omit<TokenGroup, 'holder'>,
-    shares: readonly HolderShare[],
-    tokens: number,
-  ): Promise<{ hashes: Buffer; signatures: Buffer }> {
-    const { home, sequences } = this.#context
-    const hashes = Buffer.alloc(tokens * 32)
-    const signatures = Buffer.alloc(tokens * signatureBytes)
-    for (const { holder, start, count } of shares) {
-      const digest = groupDigest(bytesOfHex(home.network), { ...shared, holder })
-      // a separate hasher, because others work on tokens in between
-      const hasher = new TokenHasher()
-      hasher.group(digest)
-      for (let index = start; index < start + count; index++) {
-        const signature = signToken(digest, index, home.key)
-        signatures.set(signature, index * signatureBytes)
-        hashes.set(hasher.hash(index, signature), index * 32)
-        if (index % signedAtOnce !== signedAtOnce - 1) continue
-        await new Promise(resolve => setImmediate(resolve))
-        if (sequences.isClosed) throw stoppedError()
-      }
-    }
-    return { hashes, signatures }
   }
 
   /** Refunds the orders of publications that the ledger refused. */
@@ -200,6 +176,32 @@ export class Issuing {
       await this.#context.write([...operations, ...draft.operations])
     })
   }
+}
+
+/** Signs and hashes the tokens of a publication's shares, and lets others work in between. Throws `stopped`. */
+export async function signTokens(
+  { sequences }: Context,
+  { network, signer: bank, number: publication, value, issuedAt, payBy, expiry }: Omit<Publication, 'kind' | 'hashes'>,
+  shares: readonly HolderShare[],
+  key: SigningKey,
+): Promise<{ hashes: Buffer; signatures: Buffer }> {
+  const tokens = shares.reduce((sum, { count }) => sum + count, 0)
+  const hashes = Buffer.alloc(tokens * 32)
+  const signatures = Buffer.alloc(tokens * signatureBytes)
+  const hasher = new TokenHasher()
+  for (const { holder, start, count } of shares) {
+    const digest = groupDigest(bytesOfHex(network), { bank, publication, value, issuedAt, payBy, expiry, holder })
+    hasher.group(digest)
+    for (let index = start; index < start + count; index++) {
+      const signature = signToken(digest, index, key)
+      signatures.set(signature, index * signatureBytes)
+      hashes.set(hasher.hash(index, signature), index * 32)
+      if (index % signedAtOnce !== signedAtOnce - 1) continue
+      await new Promise(resolve => setImmediate(resolve))
+      if (sequences.isClosed) throw stoppedError()
+    }
+  }
+  return { hashes, signatures }
 }
 
 /** Returns the tokens of a publication: all, or those of a holder or an order. */

@@ -9,6 +9,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
+import { signRecord } from '../../proto/records.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
@@ -18,6 +19,7 @@ import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
 import { Bank, type HandedOut } from './bank.ts'
 import { openBankHome } from './home.ts'
+import { sealOrders } from './sealed-orders.ts'
 import { BankStore } from './store.ts'
 
 const [alice, shop] = [userKey('alice'), userKey('shop')]
@@ -49,7 +51,7 @@ const open = (name: string, money: number) => openAccount(bank, net, 'user', nam
 const buy = (holder: SigningKey, count: number) => bank.issueFinal({ holder: holder.publicKey, count })
 const balance = (of: SigningKey): bigint => bank.account(toHex(of.publicKey)).balance
 const faults = async (): Promise<readonly string[]> => (await bank.books()).check.faults
-const unpaid = (publication: number) => expect.stringContaining(`paid for some tokens of publication ${publication},`)
+const unpaid = (publication: number) => expect.stringContaining(`paid for the tokens of publication ${publication},`)
 
 /** Alice pays the shop 6 of 30 through a channel. */
 async function payShop(): Promise<void> {
@@ -65,12 +67,12 @@ it('also if the tokens have expired, and somebody else comes first', async () =>
   await restart(createMemoryDatabase())
   vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60 * 86_400_000)
   await open('somebody', 0)
-  expect(await faults()).toEqual([unpaid(1)])
+  expect(await faults()).toEqual([expect.stringContaining('owes 100')])
   await open('alice', 100)
   expect([balance(alice), await faults()]).toEqual([0n, []])
 })
 
-it('also for a few tokens behind those of somebody who comes later', async () => {
+it('also for tokens that share a publication with those of somebody who comes later', async () => {
   for (const name of ['alice', 'bob', 'carol', 'dave']) await open(name, 1)
   const copy = store.snapshot()
   const late = { first: 1_000, second: 5 }
@@ -91,18 +93,6 @@ it('also if the holder has another key by then', async () => {
   await bank.openAccount(certificate)
   await bank.deposit(toHex(key.publicKey), createAmount(100n), 'again')
   expect([balance(key), await faults()]).toEqual([0n, []])
-})
-
-it('also if the bank dies while the account is opened again', async () => {
-  await open('alice', 100)
-  await buy(alice, 100)
-  const disk = createMemoryDatabase()
-  await restart(disk)
-  vi.spyOn(BankStore.prototype, 'unclaimed').mockRejectedValueOnce(new Error('killed'))
-  await expect(open('alice', 100)).rejects.toThrow('killed')
-  await restart(disk, false)
-  await open('alice', 100)
-  expect([balance(alice), await faults()]).toEqual([0n, []])
 })
 
 it('wherever the recovery is cut off', async () => {
@@ -170,21 +160,59 @@ it('and not for tokens that the copy had signed under a number that went to othe
   expect([balance(alice), balance(userKey('bob')), await faults()]).toEqual([10n, 6n, []])
 })
 
-it('also for tokens that the search among many accounts steps over', async () => {
-  for (const name of ['alice', 'bob', 'carol', 'dave']) await open(name, 1)
+it('and gets them again for the same order, also if the copy has never heard of it', async () => {
+  await open('alice', 10)
   const copy = store.snapshot()
-  for (const [name, money] of Object.entries({ first: 1_000, second: 5 })) await open(name, money)
-  await Promise.all([buy(userKey('first'), 1_000), buy(userKey('second'), 5), buy(alice, 1)])
-  const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
-  const parties = { client: alice, vendor: shop, bank: keyOf('bank') }
-  const channel = createTestChannel(parties, { ...terms, unit: 1n, paymentsMax: 1 })
-  for (const spend of [() => buy(alice, 1), () => bank.openChannel(channel)]) {
-    await restart(copy.snapshot())
-    await openAccount(bank, net, 'vendor', 'shop')
-    await expect(spend()).rejects.toMatchObject({ code: 'insufficient_funds' })
-  }
+  const { order, tokens } = await buy(alice, 4)
   await restart(copy)
-  expect(await bank.ordersOf(alice.publicKey)).toMatchObject([{ count: 1 }])
+  expect((await bank.issueFinal({ holder: alice.publicKey, count: 4, order })).tokens).toEqual(tokens)
+  expect([balance(alice), await faults()]).toEqual([6n, []])
+})
+
+it('also if the copy had signed that order under a number that went to other tokens', async () => {
+  await open('alice', 10)
+  const before = store.snapshot()
+  const { order } = await bank.issue({ holder: alice.publicKey, count: 3 })
+  const copy = store.snapshot()
+  await restart(before, false)
+  const take = () => bank.issueFinal({ holder: alice.publicKey, count: 3, order })
+  const { tokens } = await take()
+  await restart(copy)
+  expect([(await take()).tokens, balance(alice), await faults()]).toEqual([tokens, 7n, []])
+})
+
+it('and for both, if an order was filled again before the bank could read its first publication', async () => {
+  await open('alice', 10)
+  const copy = store.snapshot()
+  const { order, tokens } = await buy(alice, 4)
+  vi.spyOn(BankStore.prototype, 'unclaimed').mockResolvedValueOnce([])
+  await restart(copy)
+  await bank.issueFinal({ holder: alice.publicKey, count: 4, order })
+  await restart(copy)
+  const renamed = (await bank.ordersOf(alice.publicKey)).find(({ isRenamed }) => isRenamed)!
+  expect([(await bank.issueFinal(renamed)).tokens, balance(alice), await faults()]).toEqual([tokens, 2n, []])
+})
+
+it.each([
+  ['has no orders, as in earlier versions', () => ({})],
+  [
+    'names a holder for tokens of another',
+    (hashes: Uint8Array) => ({
+      sealedOrders: sealOrders([{ holder: alice.publicKey, order: 'ab'.repeat(16), count: 1 }], hashes, keyOf('bank')),
+    }),
+  ],
+])('but nobody pays for a publication that %s', async (_, ordersFor) => {
+  await open('alice', 10)
+  const copy = store.snapshot()
+  const { publication } = await bank.issue({ holder: alice.publicKey, count: 1 })
+  const { sealedOrders, ...genuine } = new BankStore(store).publication(publication)!.record.record
+  const hashes = new Uint8Array(32)
+  net.ledger.take(signRecord({ ...genuine, hashes, ...ordersFor(hashes) }, keyOf('bank')).bytes)
+  await restart(copy)
+  expect([balance(alice), await faults()]).toEqual([10n, [unpaid(1)]])
+  // one such token must not hold up a whole wallet
+  expect(await bank.tokenStates(alice.publicKey, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unknown' })
+  await expect(bank.tokenStates(alice.publicKey, ['bank-1-1'])).rejects.toMatchObject({ code: 'not_found' })
 })
 
 /** Has an order of alice paid, and leaves it without a publication. */
@@ -306,18 +334,6 @@ describe('with a key that was replaced', () => {
     return { bought, ...next }
   }
 
-  it('a holder with a new key pays for a lost token behind those of a stranger', async () => {
-    for (const [name, money] of Object.entries({ first: 1_000, second: 2, alice: 1 })) await open(name, money)
-    const bought = await Promise.all([buy(userKey('first'), 1_000), buy(userKey('second'), 2), buy(alice, 1)])
-    expect(bought[2].tokens).toMatchObject([{ index: 2 }])
-    await restart(createMemoryDatabase())
-    const { certificate, key } = await rekey()
-    await bank.openAccount(certificate)
-    await bank.deposit(toHex(key.publicKey), createAmount(1n), 'again')
-    for (const [name, money] of Object.entries({ first: 1_000, second: 2 })) await open(name, money)
-    await expect(buy(key, 1)).rejects.toMatchObject({ code: 'insufficient_funds' })
-  })
-
   it('a deposit that is booked again for a replaced key pays for its lost tokens', async () => {
     await open('alice', 0)
     const copy = store.snapshot()
@@ -370,12 +386,10 @@ describe('with a key that was replaced', () => {
     expect({ ...after, heir: balance(key) }).toEqual({ old: 0n, faults: [], heir: 50n })
   })
 
-  it("a replaced key does not spend the money for its heir's lost token behind a stranger's", async () => {
+  it("a replaced key does not spend the money for its heir's lost token", async () => {
     const { certificate, key, copy } = await withMoneyUnderOldKey(1n)
     await bank.openAccount(certificate)
-    for (const [name, money] of Object.entries({ first: 1_000, second: 2 })) await open(name, money)
-    const bought = await Promise.all([buy(userKey('first'), 1_000), buy(userKey('second'), 2), buy(key, 1)])
-    expect(bought[2].tokens).toMatchObject([{ index: 2 }])
+    await buy(key, 1)
     await restart(copy)
     await expect(buy(alice, 1)).rejects.toMatchObject({ code: 'insufficient_funds' })
   })
@@ -398,14 +412,6 @@ describe('with a key that was replaced', () => {
     await giveBack(bought)
     expect(balance(key)).toBe(50n)
   })
-})
-
-it('and hears what became of tokens whose holder the bank has not found', async () => {
-  await open('alice', 1)
-  await buy(alice, 1)
-  await restart(createMemoryDatabase())
-  expect(await bank.tokenStates(alice.publicKey, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unknown' })
-  await expect(bank.tokenStates(alice.publicKey, ['bank-1-1'])).rejects.toMatchObject({ code: 'not_found' })
 })
 
 describe('with a record that is undecided here', () => {

@@ -160,7 +160,7 @@ it('lets money of the lost store buy nothing twice, and keeps refunds', async ()
   expect([balance(dave), balance(fred)]).toEqual([0n, 3n])
   await expect(buy(dave, 1)).rejects.toMatchObject({ code: 'insufficient_funds' })
   expect(await bank.books()).toMatchObject({
-    check: { faults: [expect.stringContaining('owes 4 for tokens'), expect.stringContaining('nobody has paid')] },
+    check: { faults: [expect.stringContaining('owes 4 for tokens'), expect.stringMatching(/owes 7 .* open it again/)] },
   })
   await bank.deposit(toHex(dave.publicKey), createAmount(4n), 'late')
   await openAccount(bank, net, 'user', 'erin', 7, erin)

@@ -1,7 +1,6 @@
 // `bank serve --recover`: restores publications and returns that only a lost store knew from the ledger, oldest
 // first, each in one write.
 import type { LedgerClient } from '../../node/client/types.ts'
-import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
 import type { Publication, Return, SignedRecord } from '../../proto/records.ts'
@@ -53,9 +52,6 @@ export async function recoverIssued(
   const given = await lostRecords<Return>(context, client, 'return', heads.return)
   for (const { signed, kept } of given) await returns.takeUp(signed, kept)
   await claimLostTokens(context)
-  // whatever stays open is filled next, so it must be certain that the lost store has not done so
-  const holders = (await context.tokens.openOrders()).map(({ holder }) => toHex(holder))
-  for (const holder of new Set(holders)) await claimLostTokens(context, [holder], true)
   if (publications.length + given.length > 0)
     context.log({ kind: 'recovered', publications: publications.length, returns: given.length })
 }
@@ -73,7 +69,6 @@ function takeUpPublication(context: Context, { signed, kept }: LostRecord<Public
       tokens.putTokenUse(number, createTokenUse(count, { bank, value, expiry })),
       tokens.putExpiring(expiry, number),
       tokens.putUnclaimed(number),
-      tokens.putLastLost(number),
       records.putAnswer('publication', number, kept),
     )
     return context.write(draft.operations)

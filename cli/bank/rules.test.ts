@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { limits } from '../../proto/limits.ts'
 import { userKey } from '../testing/homes.ts'
-import { nextPublication } from './rules.ts'
+import { nextPublication, sealedOrderBytes } from './rules.ts'
 
 const order = (name: string, count: number) => ({ name, holder: userKey(name).publicKey, order: '', count })
 const names = (orders: readonly { name: string; count: number }[]) =>
@@ -19,9 +19,15 @@ it('a publication holds orders of the holders by turns, whoever sent more', () =
   expect(names(nextPublication(second.rest).taken)).toEqual(['bob 3', 'alice 6'])
 })
 
-it('a publication has one order of each holder, so that the ledger tells them apart', () => {
+it('a publication has one order of each holder', () => {
   const { taken, rest } = nextPublication([order('alice', 1), order('alice', 2), order('bob', 3)])
   expect([names(taken), names(rest)]).toEqual([['alice 1', 'bob 3'], ['alice 2']])
+})
+
+it('a publication has no more orders than it can seal', () => {
+  const most = Math.floor(limits.sealedOrdersBytes / sealedOrderBytes)
+  const waiting = Array.from({ length: most + 1 }, (_, i) => ({ holder: Buffer.from(`${i}`), order: '', count: 1 }))
+  expect(nextPublication(waiting)).toMatchObject({ tokens: most, rest: [waiting.at(-1)] })
 })
 
 it('a small order does not overtake one that has to wait for the next publication', () => {

@@ -9,6 +9,7 @@ import type { LooseToken } from '../../node/ledger/form.ts'
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { publicKeyBytes } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { groupDigest, type TokenGroup, TokenHasher, verifyPayload } from '../../proto/token.ts'
 import { type GivenBack, type HolderPayment, paymentDigest, returnTo } from '../shared/payment.ts'
@@ -26,6 +27,9 @@ export const defaultLifetime: TokenLifetime = { payByMs: 30 * dayMs, settlementM
 
 /** Bytes of an order's name. */
 export const orderBytes = 16
+
+/** What each order adds to a publication: holder ‖ name ‖ number of tokens. */
+export const sealedOrderBytes = publicKeyBytes + orderBytes + 4
 
 /** Tokens that a holder wants. */
 export interface TokenOrder {
@@ -55,8 +59,8 @@ export function checkOrder({ count, holder, order }: TokenOrder): void {
 }
 
 /**
- * Takes the first order of each holder, as many as fit into one publication. The rest waits for the next. Two orders of
- * a holder would look like one on the ledger, so that a bank that has lost its store could give neither back.
+ * Takes the first order of each holder, as many as fit into one publication. The rest waits for the next. A wallet
+ * relies on this: it takes an order for received if it has any tokens of that publication.
  */
 export function nextPublication<T extends TokenOrder>(
   waiting: readonly T[],
@@ -67,8 +71,11 @@ export function nextPublication<T extends TokenOrder>(
   let tokens = 0
   for (const order of waiting) {
     const holder = toHex(order.holder)
+    const fits =
+      tokens + order.count <= limits.publicationTokens &&
+      (taken.length + 1) * sealedOrderBytes <= limits.sealedOrdersBytes
     if (holders.has(holder)) served.push(order)
-    else if (unserved.length > 0 || tokens + order.count > limits.publicationTokens) unserved.push(order)
+    else if (unserved.length > 0 || !fits) unserved.push(order)
     else {
       holders.add(holder)
       taken.push({ ...order, start: tokens })

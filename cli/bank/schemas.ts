@@ -138,7 +138,7 @@ export const bankSchemas = {
     { body: object({ order, count: orderCount }) },
   ),
   withdrawals: route(
-    'own orders whose tokens have not expired; the same order again gives the same tokens; a recovered one got its name from the bank, after the loss of its store',
+    'own orders whose tokens have not expired; the same order again gives the same tokens; a recovered one got its name from the bank, which had lost its store and filled the order again',
     object({ orders: list(object({ order, count: orderCount, publication: number, recovered: { type: 'boolean' } })) }),
   ),
   return: route(

@@ -124,11 +124,11 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     async request => {
       const orders = await bank.ordersOf(holderOf(request))
       return {
-        orders: orders.map(({ order, count, publication, entry }) => ({
+        orders: orders.map(({ order, count, publication, isRenamed }) => ({
           order,
           count,
           publication,
-          recovered: entry === 0,
+          recovered: isRenamed,
         })),
       }
     },

@@ -127,12 +127,12 @@ async function readPosition(context: Context, replay: Replay): Promise<Omit<Book
   for (const [account, amount] of await tokens.debts())
     faults.push(
       amount > 0n
-        ? `account ${account} owes ${amount} for tokens that a lost store had issued: deposit what came in after the copy`
+        ? `account ${account} owes ${amount} for tokens that a lost store had issued: ${accounts.account(account) ? '' : 'open it again, and '}deposit what came in after the copy`
         : `account ${account} is owed ${-amount} for tokens that it gave back to a lost store: open it again`,
     )
   for (const publication of await tokens.unclaimed())
     faults.push(
-      `nobody has paid for some tokens of publication ${publication}, which a lost store issued: open their holders' accounts again. If the bank itself signed them with an earlier key, see formerKeys in docs/operators.md`,
+      `nobody has paid for the tokens of publication ${publication}, which this store did not issue, and whose orders it cannot read. If the bank itself signed them with an earlier key, see formerKeys in docs/operators.md`,
     )
   const sum = total + own.cash + own.tokens + own.expired + own.escrow
   if (sum !== 0n) faults.push(`all balances sum to ${sum}`)

@@ -28,12 +28,14 @@ export interface Issued {
 export interface PaidOrder extends TokenOrder {
   /** In minor units. */
   readonly amount: bigint
-  /** Number of the entry that paid for it; 0 if that was lost with a store, and the order's name with it. */
+  /** Number of the entry that paid for it; 0 if that was lost with a store. */
   readonly entry: number
   /** 0 until it is in one. */
   readonly publication: number
   /** Why the ledger refused its publication; the money was refunded. */
   readonly refusal: ErrorCode | undefined
+  /** A lost store filled it under a name that this one has used for other tokens. */
+  readonly isRenamed?: boolean
 }
 
 const sharesMax = limits.publicationTokens
@@ -61,9 +63,12 @@ function decodeIssued(bytes: Uint8Array): Issued {
   return { record, shares, signatures }
 }
 
-function encodeOrder({ count, amount, entry, publication, refusal }: PaidOrder): Uint8Array {
+function encodeOrder({ count, amount, entry, publication, refusal, isRenamed = false }: PaidOrder): Uint8Array {
   const writer = new Writer(64).u32(count).u64(amount).u64(entry).u64(publication)
-  return writer.text(refusal ?? '').finish()
+  return writer
+    .text(refusal ?? '')
+    .boolean(isRenamed)
+    .finish()
 }
 
 function decodeOrder(holder: AccountId, order: string, bytes: Uint8Array): PaidOrder {
@@ -75,8 +80,10 @@ function decodeOrder(holder: AccountId, order: string, bytes: Uint8Array): PaidO
     publication: reader.u64(),
   }
   const code = reader.text(64)
+  // rows of earlier versions end here, and those renamed every order of a lost store
+  const isRenamed = reader.remaining === 0 ? paid.entry === 0 : reader.boolean()
   reader.end()
-  return { holder: bytesOfHex(holder), order, ...paid, refusal: errorCodes.find(known => known === code) }
+  return { holder: bytesOfHex(holder), order, ...paid, isRenamed, refusal: errorCodes.find(known => known === code) }
 }
 
 /** Bytes of the bitmap of a publication's tokens. */
@@ -211,24 +218,6 @@ export class BankStore {
 
   dropUnclaimed(publication: number): WriteOp {
     return drop(actorKey(actorPrefixes.unclaimed, publication))
-  }
-
-  /** Returns the number of the newest publication that only a lost store had; 0 if there is none. */
-  lastLost(): number {
-    return numberAt(this.#database, actorKey(actorPrefixes.lastLost)) ?? 0
-  }
-
-  putLastLost(publication: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.lastLost), publication)
-  }
-
-  /** Returns up to which lost publication every token was tried for a holder. */
-  searched(holder: AccountId): number {
-    return numberAt(this.#database, actorKey(actorPrefixes.searched, holder)) ?? 0
-  }
-
-  putSearched(holder: AccountId, publication: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.searched, holder), publication)
   }
 
   /**

@@ -33,7 +33,7 @@ export async function tokenStates(
     }
     const issued = read.get(publication)
     if (!issued || index >= issued.count) throw notIssued(serial)
-    // the holder of a lost store's token may never be found, and one such token must not hold up a whole wallet
+    // the orders of a lost store's publication may be unreadable, and one such token must not hold up a whole wallet
     const share = issued.shares.find(({ start, count }) => index >= start && index < start + count)
     if (share && !bytesEqual(share.holder, holder))
       throw new MupibError('holder_mismatch', `token ${serial} is another holder's`, { field: 'serials' })

@@ -1,5 +1,5 @@
 // Keys in the stores of banks, auditors, tills and wallets, with all their prefixes. Those below 0x10 belong to the
-// store itself (node/storage/keys.ts).
+// store itself (node/storage/keys.ts). Old stores of banks may have rows under 0x3a and 0x3b.
 
 import type { KeyRange } from '../../node/storage/keys.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
@@ -32,8 +32,6 @@ export const actorPrefixes = {
   channelProof: 0x36, // channel digest (32), state (8) → the ledger's answer with which the channel reached the state
   channelsHeight: 0x37, // nothing → height up to which the ledger's channel records are known
   debt: 0x38, // public key (32) → what an account owes for tokens that a lost store had issued to it
-  lastLost: 0x3a, // nothing → number of the newest publication that only a lost store had
-  searched: 0x3b, // public key (32) → up to which lost publication every token was tried for this holder
   heir: 0x90, // public key (32) → the key of the account that has replaced it
   misconduct: 0x3c, // public key (32), kind (8), channel digest (32) → when the bank learnt about a client's misconduct
   bankStarted: 0x39, // time (8) at which the bank was started → time of the last entry in its books then, whether it recovered

@@ -147,10 +147,10 @@ export class WalletBook {
     return this.#write([...operations, ...[events].flat().flatMap(event => this.#apply(event)), ...more])
   }
 
-  /** Removes an order that the bank refused or forgot, in one write with the order that takes its place. */
-  drop(entry: Withdrawal, instead?: Withdrawal): Promise<void> {
+  /** Removes an order that was refused, or never sent. */
+  drop(entry: Withdrawal): Promise<void> {
     this.#open.delete(entry.number)
-    return this.note(instead ?? [], [], this.store.dropOrder(entry))
+    return this.note([], [], this.store.dropOrder(entry))
   }
 
   /** Applies an event to tokens that belongs to no entry. */

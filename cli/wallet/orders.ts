@@ -8,7 +8,7 @@ import { toMupibError } from '../shared/errors.ts'
 import type { MemberNews } from '../shared/member-news.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
-import type { Entry, Withdrawal } from './entries.ts'
+import type { Withdrawal } from './entries.ts'
 import { orderedAt, orderName } from './order-names.ts'
 import type { WalletHome } from './wallet.ts'
 import { checkWithdrawn, groupAfter } from './withdrawn.ts'
@@ -25,12 +25,12 @@ interface ListedOrder {
   readonly order: string
   readonly count: number
   readonly publication: number
-  /** The bank found its tokens on the ledger after the loss of its store, and has given it a new name. */
+  /** The bank has lost its store and filled the order twice, so it lists these tokens under a name of its own. */
   readonly isRecovered: boolean
 }
 
 /** Reads the bank's list of orders. Throws `malformed`. */
-export function readOrders(reply: unknown): ListedOrder[] {
+function readOrders(reply: unknown): ListedOrder[] {
   const listed = new FieldReader(reply, "the bank's orders", 'malformed').array('orders', Number.MAX_SAFE_INTEGER)
   return listed.map(value => {
     const fields = new FieldReader(value, 'an order', 'malformed')
@@ -51,8 +51,6 @@ export class Orders {
   /** Withdrawals are stored one after the other, so that each is compared with all before it. */
   readonly #receiving = new Turn()
   readonly #finding = new Turn()
-  /** Orders that have failed since their bank was last asked for its list, by number. */
-  readonly #failed = new Map<number, MupibError>()
 
   constructor(home: WalletHome, book: WalletBook, parties: Counterparties, news: MemberNews) {
     this.#home = home
@@ -80,9 +78,6 @@ export class Orders {
       await book.drop(entry)
       throw new MupibError('certificate_dead', `${bank} was removed, and fills no order any more`)
     }
-    // the bank may have filled it and lost its store since, which only a newer list shows
-    const failure = this.#failed.get(entry.number)
-    if (failure) throw failure
     let isUnsent = isNew
     try {
       await this.#news.refresh()
@@ -103,30 +98,27 @@ export class Orders {
       // a bank that has lost the account may have filled an earlier attempt, and charges for it once that is opened again
       const isRefused = orderRefusals.has(code) || (isNew && code === 'no_account')
       if (isUnsent || isRefused || fields.refunded === true) await book.drop(entry)
-      else this.#failed.set(entry.number, toMupibError(error))
       throw error
     }
   }
 
   /**
-   * Stores orders that a bank knows and the wallet does not, as open ones. One that the wallet named itself since its
-   * last restore shows that the store is an old copy. A recovered one takes the place of an open order that the bank has
-   * forgotten and would charge for again; without such an order, it too counts as a sign of an old copy. Throws what asking throws.
+   * Stores orders that the wallet's bank knows and the wallet does not, as open ones. One that the wallet named itself
+   * since its last restore shows that the store is an old copy, and so may a recovered one. Throws what asking throws.
    */
-  find(bank: string): Promise<void> {
-    return this.#finding.run(() => this.#find(bank))
+  find(): Promise<void> {
+    return this.#finding.run(() => this.#find())
   }
 
-  async #find(bank: string): Promise<void> {
+  async #find(): Promise<void> {
     const book = this.#book
     const { members, own, seed } = this.#home
-    const failed = book.openEntries.filter(entry => this.#failed.has(entry.number) && book.bankOf(entry) === bank)
+    const { bank } = own
     const orders = readOrders(await this.#parties.bank(bank, 'GET', '/withdrawals'))
     const known = new Map<string, (number | undefined)[]>()
     for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
       if (entry.kind === 'withdrawal') known.set(entry.order, [...(known.get(entry.order) ?? []), entry.publication])
     const { certificates } = members.named('bank', bank)
-    const listed = new Set(orders.map(({ order }) => order))
     for (const { order, count, publication, isRecovered } of orders) {
       // a backup has tokens without the orders that brought them
       const hasTokens = certificates.some(({ fingerprint }) => book.store.group(fingerprint, publication))
@@ -136,20 +128,13 @@ export class Orders {
       // whoever saw an order that the bank has refused or forgotten can send it again, so that one says nothing about the store
       const isReplayed = namedAt > 0 && (filled !== undefined || book.store.wasRefused(order))
       if (filled && !isReplayed) continue
-      const isForgotten = (entry: Entry): entry is Withdrawal =>
-        entry.kind === 'withdrawal' && book.bankOf(entry) === bank && entry.count === count && !listed.has(entry.order)
-      const forgotten = isRecovered ? book.openEntries.find(isForgotten) : undefined
-      // or a bank that the user has left could still keep the wallet from paying
-      if (bank !== own.bank && !forgotten) continue
       // the name of a recovered order no longer tells when it was made
-      const isNewer = isRecovered ? !forgotten : namedAt > (book.restoration?.restoredAt ?? 0)
+      const isNewer = isRecovered || namedAt > (book.restoration?.restoredAt ?? 0)
       if (isNewer && !isReplayed) await book.doubt(Date.now())
-      const time = isReplayed ? namedAt : (forgotten?.time ?? book.restoration?.restoredAt)
+      const time = isReplayed ? namedAt : book.restoration?.restoredAt
       if (time === undefined) continue
       const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank } as const
-      const found = { ...heading, order, count, publication: undefined }
-      await (forgotten ? book.drop(forgotten, found) : book.note(found))
+      await book.note({ ...heading, order, count, publication: undefined })
     }
-    for (const { number } of failed) this.#failed.delete(number)
   }
 }

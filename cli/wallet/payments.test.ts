@@ -11,13 +11,12 @@ import { MupibError } from '../../proto/errors.ts'
 import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
-import { keepCopy, restoreCopy } from '../testing/homes.ts'
+import { restoreCopy } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import { backUp, createWallet, restoreWallet, withWallet } from './operations.ts'
-import { Orders } from './orders.ts'
 import { beginReturns } from './returns.ts'
 import { WalletStore } from './store.ts'
 import type { Wallet } from './wallet.ts'
@@ -451,42 +450,4 @@ describe('a restored wallet', () => {
     expect(restored.balance()).toMatchObject({ tokens: 4, unchecked: 2, totals: { lost: 4 } })
     expect((await restored.pay(newspaper('kiosk', 4n))).entry.state).toBe('delivered')
   })
-})
-
-it('a recovery repeats no order that failed while it ran, because its bank may have lost its store since', async () => {
-  const { world } = await setUp(20)
-  const { till } = await world.till('kiosk')
-  const wallet = await world.wallet('alice', 10)
-  await wallet.withdraw(1)
-  const taking = vi.spyOn(till, 'take').mockRejectedValueOnce(new Error('out of order'))
-  await wallet.pay(newspaper('kiosk', 1n))
-  const issuing = vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new Error('out of order'))
-  taking.mockImplementationOnce(async (...given) => {
-    await wallet.withdraw(2).catch(() => {})
-    return till.take(...given)
-  })
-  await wallet.recover()
-  expect(issuing).toHaveBeenCalledOnce()
-  await wallet.recover()
-  expect(tokensOf(wallet)).toBe(2)
-})
-
-it('a recovery pays no second time for an order that failed after the bank had sent its list', async () => {
-  const { world } = await setUp(20, { idleMs: 100 })
-  const wallet = await world.wallet('alice', 10)
-  await world.restartBank(keepCopy)
-  const { find } = Orders.prototype
-  const finding = vi.spyOn(Orders.prototype, 'find').mockImplementation(async function (this: Orders, bank) {
-    finding.mockRestore()
-    await find.call(this, bank)
-    const issue = world.bank.issueFinal.bind(world.bank)
-    vi.spyOn(world.bank, 'issueFinal').mockImplementationOnce(order =>
-      issue(order).then(() => Promise.reject(new Error('out of order'))),
-    )
-    await wallet.withdraw(2).catch(() => {})
-    await world.restartBank(restoreCopy, true)
-  })
-  await wallet.recover(true)
-  await wallet.recover()
-  expect([tokensOf(wallet), world.moneyOf(wallet)]).toEqual([2, 8n])
 })

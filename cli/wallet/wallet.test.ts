@@ -12,6 +12,7 @@ import { decodeRecord, signRecord } from '../../proto/records.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
+import { BankStore } from '../bank/store.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateToText } from '../shared/identity.ts'
@@ -185,15 +186,7 @@ describe('withdrawing', () => {
     await world.restartBank(keepCopy)
     await wallet.withdraw(3)
     await loseFilledOrder(world, wallet)
-    // it may die after any write
-    const write = wallet.book.store.write.bind(wallet.book.store)
-    const openAtWrites: number[] = []
-    vi.spyOn(wallet.book.store, 'write').mockImplementation(operations => {
-      openAtWrites.push(wallet.book.openEntries.length)
-      return write(operations)
-    })
     await Promise.all([wallet.recover(), wallet.recover()])
-    expect(openAtWrites).toEqual([1, 0])
     expect([counts(wallet), world.moneyOf(wallet), wallet.book.openEntries]).toEqual([[6, 0, 0], 4n, []])
     expect(await wallet.history()).toMatchObject([{ publication: 2 }, { publication: 1 }])
   })
@@ -210,14 +203,17 @@ describe('withdrawing', () => {
     expect([counts(wallet), world.moneyOf(wallet), wallet.book.openEntries]).toEqual([[3, 0, 0], 7n, []])
   })
 
-  it('does not pay with recovered tokens that it has not ordered: it may be an old copy', async () => {
+  it('takes the tokens of an order that the bank has filled twice, but checks them first: it may be an old copy', async () => {
     const { world } = await setUp({ idleMs: 100 })
     const wallet = await world.wallet('alice', 10)
     await world.restartBank(keepCopy)
-    await world.bank.issueFinal({ holder: wallet.home.key.publicKey, count: 2 })
-    await world.restartBank(restoreCopy, true)
+    // as if the bank lacked the key for its lost publication
+    vi.spyOn(BankStore.prototype, 'unclaimed').mockResolvedValueOnce([])
+    await loseFilledOrder(world, wallet)
+    await wallet.recover()
+    await world.restartBank(() => {}, true)
     expect((await wallet.recover(true)).problem).toMatchObject({ code: 'too_early' })
-    expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 2 })
+    expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 6 })
   })
 
   it('takes no tokens that are not as ordered, proved and signed', async () => {

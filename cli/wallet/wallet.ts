@@ -150,37 +150,18 @@ export class Wallet {
     mayBeOld = this.restoration !== undefined,
   ): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
     await this.#news.refresh()
-    const unasked = await this.#findOrders(mayBeOld)
-    const outcomes = await Promise.all(
-      this.book.openEntries.map(entry => {
-        // a bank that has lost its store would fill an order a second time
-        const problem = entry.kind === 'withdrawal' && unasked.get(this.book.bankOf(entry))
-        return problem ? { entry, problem } : this.#recoverEntry(entry)
-      }),
-    )
+    const unasked = mayBeOld ? await this.#orders.find().then(() => undefined, toMupibError) : undefined
+    const outcomes = await Promise.all(this.book.openEntries.map(entry => this.#recoverEntry(entry)))
     // the bank was not asked about tokens that have arrived or become free just now
     if (outcomes.length > 0) this.#isCurrent = undefined
-    // returns that came of them; an order that was begun meanwhile must not be repeated before its bank is asked
+    // returns that came of them
     const began = this.book.openEntries.filter(
       ({ kind, number }) => kind === 'return' && !outcomes.some(({ entry }) => entry.number === number),
     )
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
     const old = mayBeOld ? await this.#checkStore().then(() => undefined, toMupibError) : undefined
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
-    return { outcomes, problem: problem ?? unasked.get(this.home.own.bank) ?? old }
-  }
-
-  /** Asks the banks of all orders that are to be repeated for their lists. Returns what failed, by bank. */
-  async #findOrders(mayBeOld: boolean): Promise<ReadonlyMap<string, MupibError>> {
-    const { own, members } = this.home
-    const repeated = this.book.openEntries.filter(
-      ({ kind, number }) => kind === 'withdrawal' && !this.#busy.has(number),
-    )
-    const banks = repeated.map(entry => this.book.bankOf(entry)).filter(bank => !members.hasEnded('bank', bank))
-    const failures = new Map<string, MupibError>()
-    for (const bank of new Set([...(mayBeOld ? [own.bank] : []), ...banks]))
-      await this.#orders.find(bank).catch(error => failures.set(bank, toMupibError(error)))
-    return failures
+    return { outcomes, problem: problem ?? unasked ?? old }
   }
 
   #recoverEntry(entry: Entry): Promise<Outcome> {

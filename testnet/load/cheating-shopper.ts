@@ -8,7 +8,6 @@ import { informationDigest } from '../../cli/shared/information.ts'
 import { MemberNews } from '../../cli/shared/member-news.ts'
 import { returnTo, returnToJson, userPaymentToJson } from '../../cli/shared/payment.ts'
 import { serviceNamed } from '../../cli/shared/services.ts'
-import { readOrders } from '../../cli/wallet/orders.ts'
 import type { WalletHome } from '../../cli/wallet/wallet.ts'
 import { checkWithdrawn } from '../../cli/wallet/withdrawn.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
@@ -91,20 +90,7 @@ export class CheatingShopper extends Shopper {
   }
 
   protected async order(count: number, until: number): Promise<void> {
-    const order = { order: randomBytes(16).toString('hex'), count }
-    try {
-      await this.#take(order, 0)
-    } catch (error) {
-      if (Date.now() > until || !unanswered.has(unlessBug(error).code)) throw error
-      // a bank that has lost its store meanwhile knows the order by another name
-      const held = new Set([...this.#withdrawn].map(({ group }) => group.publication))
-      const orders = readOrders(await this.#askBank('/withdrawals', undefined, until))
-      const renamed = orders.find(({ isRecovered, publication }) => isRecovered && !held.has(publication))
-      await this.#take(renamed ?? order, until)
-    }
-  }
-
-  async #take({ order, count }: { readonly order: string; readonly count: number }, until: number): Promise<void> {
+    const order = randomBytes(16).toString('hex')
     const reply = await this.#askBank<Record<string, unknown>>('/withdrawals', { order, count }, until)
     const { tokens } = await this.#news.read(() => checkWithdrawn(reply, this.home, count))
     for (const token of tokens) this.#withdrawn.add(token)

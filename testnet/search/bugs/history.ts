@@ -208,8 +208,8 @@ export const formerBugs: readonly PlantedBug[] = [
   ),
   bugInLossOf(/^bank$/)(
     'lost-order-paid-twice',
-    'a wallet repeats an order whose tokens a recovered bank has under another name',
-    change('cli/bank/service.ts', 'recovered: entry === 0', 'recovered: entry === 0 && !BUG'),
+    'a recovered bank has the tokens of an order under another name, and charges again when it is repeated',
+    change('cli/bank/lost-tokens.ts', 'const order = stands ?', 'const order = stands || BUG ?'),
   ),
   bug(
     'one-validator-asked',
