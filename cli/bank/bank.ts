@@ -213,7 +213,7 @@ export class Bank {
     await this.#context.books.run(async () => {
       await work()
       // do this in the same turn, before the money can be spent on anything else
-      await this.#channels.settleLost()
+      await this.#channels.settleLost([key])
     })
     return this.account(key)
   }

@@ -65,7 +65,7 @@ export class Channels implements ChannelOwner {
     if (recover) await this.#context.write([channels.putRecovered()])
     this.#isRecovered = channels.isRecovered()
     await this.book.resume(await this.#client.height())
-    await this.#context.books.run(() => this.settleLost())
+    await this.#context.books.run(() => this.#settleAllLost())
     // what was refused before this start may be taken now, as under a renewed certificate
     for await (const { channel } of channels.due())
       if ((channels.file(channel)!.status?.windowEnd ?? 0) < Date.now()) void this.#ask(channel)
@@ -194,14 +194,14 @@ export class Channels implements ChannelOwner {
     }
     await this.#context.write(draft.operations)
     // what has come back may be owed
-    if (this.#isRecovered && changes.some(({ payout }) => payout)) await this.settleLost()
+    await this.settleLost(changes.flatMap(({ payout }) => (payout ? [payout.client, payout.vendor] : [])))
     if (changes.length > 0) await this.#alarm.set()
   }
 
   /** Books a channel that a lost store had signed. */
   #takeLost(draft: BooksDraft, file: ChannelFile): void {
     const { channel, terms } = file
-    draft.add(this.#context.channels.putUnbacked(channel))
+    draft.add(...this.#context.channels.putUnbacked(file, true))
     const isBacked = this.#back(draft, file)
     this.#context.log({ kind: 'channel_recovered', channel, escrow: channelEscrow(terms), isBacked })
   }
@@ -220,20 +220,34 @@ export class Channels implements ChannelOwner {
       if (!('entry' in postEscrow(draft, channel, accounts.heirOf(toHex(terms.client)), amount))) return false
       if (payout) this.#pay(draft, file, { ...payout, returned: zeroAmount })
     }
-    draft.add(this.#context.channels.dropUnbacked(channel))
+    draft.add(...this.#context.channels.putUnbacked(file, false))
     return true
   }
 
   /**
-   * Takes what a lost store's channels and tokens wait for, as far as the books now have the money, and pays out what is
-   * due. Call it only in a turn of `books`.
+   * Takes what a lost store's channels and tokens wait for from the owners of these keys, as far as they now have the
+   * money, and pays out what is due. Call it only in a turn of `books`.
    */
-  async settleLost(): Promise<void> {
+  async settleLost(keys: readonly AccountId[]): Promise<void> {
+    if (!this.#isRecovered) return
+    const debtors = new Set(keys.map(key => this.#context.accounts.heirOf(key)))
+    await this.#context.write(this.#settleLost(debtors, await this.#context.unbackedOf([...debtors])).operations)
+  }
+
+  /** Does the same for everybody. */
+  async #settleAllLost(): Promise<void> {
     const { channels, tokens } = this.#context
+    const files = (await channels.unbacked()).map(channel => channels.file(channel)!)
+    const { operations } = this.#settleLost((await tokens.debts()).keys(), files)
+    // earlier versions did not list them by party
+    await this.#context.write([...files.flatMap(file => channels.putUnbacked(file, true)), ...operations])
+  }
+
+  #settleLost(debtors: Iterable<AccountId>, files: readonly ChannelFile[]): BooksDraft {
     const draft = this.#context.draft()
-    for (const debtor of (await tokens.debts()).keys()) collectDebt(this.#context, draft, debtor)
-    for (const channel of await channels.unbacked()) this.#back(draft, channels.file(channel)!)
-    await this.#context.write(draft.operations)
+    for (const debtor of debtors) collectDebt(this.#context, draft, debtor)
+    for (const file of files) this.#back(draft, file)
+    return draft
   }
 
   #pay(draft: BooksDraft, { channel, status }: ChannelFile, payout: Payout): void {

@@ -9,6 +9,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecordAnswer } from '../../proto/wire/codec.ts'
+import type { ChannelFile } from '../channel/escrow/rules.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
 import { LedgerShares } from '../shared/ledger-shares.ts'
 import type { OwnRecordStore } from '../shared/own-record-store.ts'
@@ -77,12 +78,18 @@ export class Context {
   async checkUnpledged(account: AccountId, amount: bigint): Promise<void> {
     const { accounts, channels } = this
     if (!channels.isRecovered()) return
-    const lost = (await channels.unbacked()).map(channel => channels.file(channel)!)
     const heir = accounts.heirOf(account)
-    const own = lost.filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === heir)
+    const own = (await this.unbackedOf([heir])).filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === heir)
     const pledged = own.reduce((sum, file) => sum + neededFor(file), this.tokens.debt(heir))
     const balance = accounts.balanceOf(account) ?? 0n
     if (pledged > 0n && balance < pledged + amount) throw fundsError(balance, pledged + amount)
+  }
+
+  /** Returns a lost store's channels that wait for money, and in which the owners of these keys take part with any key. */
+  async unbackedOf(keys: readonly AccountId[]): Promise<ChannelFile[]> {
+    const { accounts, channels } = this
+    const found = await Promise.all(keys.flatMap(key => accounts.keysOf(key)).map(key => channels.unbacked(key)))
+    return [...new Set(found.flat())].map(channel => channels.file(channel)!)
   }
 
   /** Writes all operations or none, synced. */

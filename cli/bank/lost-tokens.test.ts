@@ -12,8 +12,11 @@ import { createAmount } from '../../proto/money.ts'
 import { signRecord } from '../../proto/records.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { ChannelStore } from '../channel/escrow/store.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { OwnRecords } from '../shared/own-records.ts'
+import { drop, listRows } from '../shared/rows.ts'
+import { actorPrefixes, actorRange } from '../shared/store-keys.ts'
 import { admit, decideBlock, identify, openAccount } from '../testing/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
@@ -270,6 +273,22 @@ it('also for a channel that is settled before its client has an account again', 
   await restart(copy)
   await bank.channels.close(channel.channel, channel.byVendor(2))
   expect(balance(shop)).toBe(0n)
+  await open('alice', 30)
+  expect([balance(alice), balance(shop), await faults()]).toEqual([24n, 6n, []])
+})
+
+it('also for a channel that an earlier version has recovered; and others are not slowed down by it', async () => {
+  await openAccount(bank, net, 'vendor', 'shop')
+  const copy = store.snapshot()
+  await open('alice', 30)
+  await payShop()
+  await restart(copy)
+  await copy.write(await listRows(copy, actorRange(actorPrefixes.unbackedByParty), drop), { sync: true })
+  await restart(copy, false)
+  const reading = vi.spyOn(ChannelStore.prototype, 'file')
+  await open('bob', 1)
+  await buy(userKey('bob'), 1)
+  expect(reading).not.toHaveBeenCalled()
   await open('alice', 30)
   expect([balance(alice), balance(shop), await faults()]).toEqual([24n, 6n, []])
 })

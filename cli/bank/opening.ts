@@ -44,10 +44,9 @@ export async function openAccount(context: Context, certificate: Certificate): P
 async function moveMoney(context: Context, earlier: readonly AccountId[], to: AccountId): Promise<void> {
   const { accounts, tokens } = context
   const { role, name } = accounts.account(to)!
-  const debts = await tokens.debts()
   const draft = context.draft()
   const reference = `after entry ${accounts.lastEntry()}`
-  let debt = debts.get(to) ?? 0n
+  let debt = tokens.debt(to)
   for (const from of earlier) {
     // only a lost store may have had it
     const old = accounts.account(from)
@@ -55,7 +54,7 @@ async function moveMoney(context: Context, earlier: readonly AccountId[], to: Ac
     const balance = old ? draft.balanceOf(from) : 0n
     if (balance > 0n)
       draft.mustPost(moveEvent({ reference, time: Date.now(), amount: createAmount(balance) }, from, to))
-    debt += debts.get(from) ?? 0n
+    debt += tokens.debt(from)
     draft.add(tokens.putDebt(from, 0n), accounts.putHeir(from, to))
   }
   draft.add(tokens.putDebt(to, debt))

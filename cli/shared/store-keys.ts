@@ -37,6 +37,7 @@ export const actorPrefixes = {
   bankStarted: 0x39, // time (8) at which the bank was started → time of the last entry in its books then, whether it recovered
   channelNews: 0x3d, // public key (32), height (8), place in the block (8), channel digest (32) → the state that a party's channel reached there
   channelUnbacked: 0x3e, // channel digest (32) → nothing; a channel of a lost store for whose escrow the books lack the client's money
+  unbackedByParty: 0x91, // public key (32), channel digest (32) → nothing; the same, for its client and for its vendor
   channelsRecovered: 0x3f, // nothing → nothing; the store was an old copy once, and takes over channels of the lost one
 
   user: 0x20, // user (32) → the auditor's state for a user: terms, last own block

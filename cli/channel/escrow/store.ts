@@ -134,21 +134,22 @@ export class ChannelStore {
     return put(proofKey(channel, state), new Writer(512).bytes(encodeRecordAnswer(answer)).finish())
   }
 
-  /** Returns channels for whose escrow the books lack the client's money. */
-  unbacked(): Promise<Digest[]> {
-    return listRows(this.#database, actorRange(actorPrefixes.channelUnbacked), key => toHex(key.subarray(1)))
+  /** Returns channels for whose escrow the books lack the client's money: all, or those of a party's key in hex. */
+  unbacked(party?: string): Promise<Digest[]> {
+    const range =
+      party === undefined ? actorRange(actorPrefixes.channelUnbacked) : actorRange(actorPrefixes.unbackedByParty, party)
+    return listRows(this.#database, range, key => toHex(key.subarray(-32)))
   }
 
   isUnbacked(channel: Digest): boolean {
     return this.#database.get(actorKey(actorPrefixes.channelUnbacked, channel)) !== undefined
   }
 
-  putUnbacked(channel: Digest): WriteOp {
-    return put(actorKey(actorPrefixes.channelUnbacked, channel))
-  }
-
-  dropUnbacked(channel: Digest): WriteOp {
-    return drop(actorKey(actorPrefixes.channelUnbacked, channel))
+  putUnbacked({ channel, terms }: ChannelFile, isUnbacked: boolean): WriteOp[] {
+    const byParty = [terms.client, terms.vendor].map(party => actorKey(actorPrefixes.unbackedByParty, party, channel))
+    return [actorKey(actorPrefixes.channelUnbacked, channel), ...byParty].map(key =>
+      isUnbacked ? put(key) : drop(key),
+    )
   }
 
   /** Returns whether the store was an old copy once. */
