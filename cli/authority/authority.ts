@@ -11,7 +11,7 @@ import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName, type Role } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
-import { parsePublicKey, statOf, writeAtomic, writeKeyFile } from '../shared/files.ts'
+import { createKeyFile, parsePublicKey, statOf, writeAtomic } from '../shared/files.ts'
 import { type Decision, type Request, type Waiting, withLedger } from './decide.ts'
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
 import { admittedFor, knownMembers, memberNamed } from './members.ts'
@@ -290,7 +290,7 @@ export async function issue(
   })
   // the key comes first: once it is registered, it has replaced the earlier ones
   mkdirSync(out, { recursive: true, mode: 0o700 })
-  if (publicKey === undefined) writeKeyFile(keyFile, seed)
+  if (publicKey === undefined) createKeyFile(keyFile, seed)
   keepIssued(home, certificate)
   // a revocation that has begun meanwhile may have missed this certificate
   checkUnrevoked(home, role, name, key)

@@ -1,7 +1,7 @@
 // The authority's records on disk. A record is written before it is submitted, so that after a crash the same bytes
 // are sent again; a different record with the same number would be evidence against the authority. At most one of
 // each kind waits. Decided ones are kept as a register.
-import { linkSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, parseCertificate } from '../../proto/certificates.ts'
@@ -10,7 +10,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type Membership, type Revocation, type SignedRecord, verifyRecord } from '../../proto/records.ts'
 import { FieldReader } from '../shared/config.ts'
-import { readJson, removeFile, statOf, syncPath, writeAtomic } from '../shared/files.ts'
+import { readJson, removeFile, statOf, writeAtomic, writeOnce } from '../shared/files.ts'
 import { toJson } from '../shared/output.ts'
 import type { AuthorityHome } from './home.ts'
 
@@ -67,19 +67,8 @@ export function readPending(home: AuthorityHome, kind: AuthorityRecord['kind']):
 /** Stores a record before it is submitted. Throws `already_running` if another command has signed one meanwhile. */
 export function keepPending(home: AuthorityHome, record: KeptRecord): void {
   const { kind, number } = record.signed.record
-  const file = pendingFile(home, kind)
-  const draft = `${file}.${process.pid}`
-  writeAtomic(draft, content(record), 0o600)
-  try {
-    // unlike a rename, a link never replaces another command's record
-    linkSync(draft, file)
-    syncPath(home.folder)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+  if (!writeOnce(pendingFile(home, kind), content(record), 0o600))
     throw new MupibError('already_running', 'another command of the authority is at work', { hint: 'repeat it then' })
-  } finally {
-    rmSync(draft, { force: true })
-  }
   // another command may have begun and ended since this one asked the ledger for the next number
   if (statOf(join(decidedFolder(home), `${kind}-${number}.json`)) === undefined) return
   dropPending(home, record)

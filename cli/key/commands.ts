@@ -8,7 +8,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
-import { statOf, writeAtomic, writeKeyFile } from '../shared/files.ts'
+import { createKeyFile, writeAtomic } from '../shared/files.ts'
 import { pairs } from '../shared/output.ts'
 import { outputFolder } from '../shared/output-paths.ts'
 import type { Command } from '../shared/program.ts'
@@ -40,12 +40,11 @@ function createKey(name: string, options: KeyOptions): Record<string, string> {
   const host = parseHost(options.host, defaultPorts[role])
   const tokenValue = tokenValueOf(options)
   const keyFile = join(out, 'key.json')
-  if (statOf(keyFile)) throw new MupibError('bad_input', `${keyFile} is there already`, { hint: 'name another folder' })
   const seed = randomSeed()
   const key = signingKeyFromSeed(seed)
   const member = { name, role, host, tokenValue, publicKey: key.publicKey }
   mkdirSync(out, { recursive: true, mode: 0o700 })
-  writeKeyFile(keyFile, seed)
+  createKeyFile(keyFile, seed)
   const memberFile = join(out, 'member.json')
   writeAtomic(memberFile, memberToText(member, key))
   return { name, role, host: hostText(host), publicKey: toHex(key.publicKey), keep: keyFile, 'hand over': memberFile }

@@ -7,7 +7,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from './config.ts'
 import { durationMs, ratePerSecond } from './durations.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
-import { parsePublicKey, readBytes, readJson, writeAtomic, writeKeyFile } from './files.ts'
+import { createKeyFile, parsePublicKey, readBytes, readJson, writeAtomic, writeKeyFile } from './files.ts'
 import { table, toJson } from './output.ts'
 import { outputFile, outputFolder } from './output-paths.ts'
 import { parseSerial } from './serial.ts'
@@ -41,6 +41,13 @@ describe('files', () => {
     for (const bad of [at('file'), at('file/deeper'), ''])
       expect(() => outputFolder(bad), bad).toThrow(withCode('usage'))
     expect(fs.readdirSync(dir)).toEqual(['file'])
+  })
+
+  it('of keys are never replaced by a command', () => {
+    const file = path.join(dir, 'key.json')
+    createKeyFile(file, new Uint8Array(32).fill(7))
+    expect(() => createKeyFile(file, new Uint8Array(32))).toThrow(withCode('bad_input'))
+    expect(readIdentity(file).seed).toEqual(new Uint8Array(32).fill(7))
   })
 
   it('of keys are their owner’s only, and hold together', () => {

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import {
   closeSync,
   fsyncSync,
+  linkSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -103,6 +104,25 @@ export function writeAtomic(file: string, content: string | Uint8Array, mode = 0
   }
 }
 
+const isTaken = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'EEXIST'
+
+/** Does the same unless the file exists, also if another process has only just written it. Returns whether it did. */
+export function writeOnce(file: string, content: string, mode?: number): boolean {
+  const draft = `${file}.${process.pid}`
+  writeAtomic(draft, content, mode)
+  try {
+    // unlike a rename, a link replaces nothing
+    linkSync(draft, file)
+    syncPath(dirname(file))
+    return true
+  } catch (error) {
+    if (isTaken(error)) return false
+    throw toMupibError(error)
+  } finally {
+    removeFile(draft)
+  }
+}
+
 /** Puts a file's content, or the names in a folder, on disk. */
 export function syncPath(path: string): void {
   const handle = openSync(path, 'r')
@@ -122,6 +142,22 @@ export function removeFile(file: string): void {
 export function writeKeyFile(file: string, seed: Uint8Array): void {
   const publicKey = toHex(signingKeyFromSeed(seed).publicKey)
   writeAtomic(file, `${JSON.stringify({ algorithm: 'ed25519', seed: toHex(seed), publicKey })}\n`, 0o600)
+}
+
+/** Does the same, but never replaces a key. Throws `bad_input`. Needs no hard links, which memory sticks lack. */
+export function createKeyFile(file: string, seed: Uint8Array): void {
+  try {
+    closeSync(openSync(file, 'wx', 0o600))
+  } catch (error) {
+    if (!isTaken(error)) throw toMupibError(error)
+    throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another folder' })
+  }
+  try {
+    writeKeyFile(file, seed)
+  } catch (error) {
+    removeFile(file)
+    throw error
+  }
 }
 
 /** Parses a public key given in hex. Throws `bad_input`. */

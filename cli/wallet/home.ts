@@ -7,7 +7,7 @@ import { type Certificate, certificateToPem, checkIssuer, parseCertificate } fro
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { openPartyHome, partyConfigFile, readOwnCertificate } from '../shared/actor-home.ts'
-import { besideFile, readConfig, statOf, writeAtomic, writeKeyFile } from '../shared/files.ts'
+import { besideFile, createKeyFile, readConfig, statOf, writeAtomic } from '../shared/files.ts'
 import { toJson } from '../shared/output.ts'
 import type { WalletHome, WalletSettings } from './wallet.ts'
 
@@ -51,7 +51,7 @@ export function writeHome({ folder, genesisFile, seed, certificate, settings }: 
   const genesis = relative(resolve(folder), resolve(genesisFile))
   const files = { genesis, key: 'key.json', certificate: 'certificate.pem', store: 'store' }
   const services = join(dirname(genesis), 'services.json')
-  writeKeyFile(join(folder, 'key.json'), seed)
+  createKeyFile(join(folder, 'key.json'), seed)
   if (certificate) writeAtomic(join(folder, 'certificate.pem'), certificateToPem(certificate))
   // written last, so that a folder with a config is complete
   writeAtomic(join(folder, 'config.json'), `${toJson({ ...files, services, ...settings }, 2)}\n`)
