@@ -5,6 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
+import * as issuing from '../../proto/issuing.ts'
 import { derToPem } from '../../proto/pem.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
@@ -196,6 +197,39 @@ it('a renewal that is issued while revoke runs does not outlive it', async () =>
   const renewed = await issued('alice', 'user', userKey('alice').publicKey).catch(() => undefined)
   await revoking
   expect(renewed === undefined || membersOn(net).isDead(renewed.fingerprint)).toBe(true)
+})
+
+it('of two commands at once, only one gives a key to somebody, or somebody a key', async () => {
+  const { issued } = await start()
+  const outcomes = async (...commands: Promise<unknown>[]) =>
+    (
+      await Promise.all(
+        commands.map(each =>
+          each.then(
+            () => 'issued',
+            ({ code }) => code,
+          ),
+        ),
+      )
+    ).sort()
+  const [first, second, third] = ['1', '2', '3'].map(name => userKey(name).publicKey) as [Buffer, Buffer, Buffer]
+  expect(await outcomes(issued('alice', 'user', first), issued('bob', 'user', first))).toEqual(['conflict', 'issued'])
+  const both = [second, third].map(key => issued('carol', 'user', key))
+  expect(await outcomes(...both)).toEqual(['already_running', 'issued'])
+  const { file } = await issued('carol', 'user', userKey('4').publicKey)
+  expect(readOwnCertificate(file).replacedKeys).toHaveLength(1)
+})
+
+it('renew does not bring back a key that another command replaces meanwhile', async () => {
+  const { asking, issued } = await start()
+  const next = await issued('auditor', 'auditor', keyOf('second key').publicKey)
+  const { renewCertificate } = issuing
+  const signing = vi.spyOn(issuing, 'renewCertificate').mockImplementationOnce(async (...given) => {
+    await admit(asking, next.file, {})
+    return renewCertificate(...given)
+  })
+  onTestFinished(() => signing.mockRestore())
+  await expect(renew(asking, 'auditor', { days: 730 })).rejects.toMatchObject({ code: 'already_running' })
 })
 
 it('an issue that failed does not replace the key that the user has', async () => {

@@ -106,8 +106,10 @@ export async function withLedger<T>(
       // a revocation leaves an admission waiting, which may be that of the very key
       const finished = kind === 'revocation' ? revocation : await finishLeft(home, client, kind, progress)
       for (const each of authorityKinds) await fetchMissing(home, client, each, progress)
+      // an admission rests on what the register says now, such as a member's newest key; a revocation is always right
+      const follows = kind === 'membership' ? (decidedNumbers(home, kind).at(-1) ?? 0) : Number.POSITIVE_INFINITY
       return work(async request =>
-        finished && request.isMetBy(finished.record) ? finished : submitNew(home, client, request, progress),
+        finished && request.isMetBy(finished.record) ? finished : submitNew(home, client, request, follows, progress),
       )
     })
   } finally {
@@ -141,13 +143,23 @@ async function fetchMissing(
   }
 }
 
+/** Throws `already_running` if the ledger has a record after the one with the number `follows`. */
 async function submitNew(
   home: AuthorityHome,
   client: LedgerClient,
   { record, certificate }: Request,
+  follows: number,
   progress: (line: string) => void,
 ): Promise<Decision> {
   const head = await client.sequenceHead(record.kind)
+  if (head.number > follows)
+    throw new MupibError(
+      'already_running',
+      `another command of the authority has just decided ${record.kind} ${head.number}`,
+      {
+        hint: 'repeat this one',
+      },
+    )
   const place = { network: home.network, signer: home.root.facts.fingerprint, number: head.number + 1 }
   const whole: AuthorityRecord = { ...record, ...place, previous: head.digest }
   const kept: KeptRecord = { signed: signRecord(whole, home.key), certificate }

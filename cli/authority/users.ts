@@ -8,7 +8,7 @@ import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Role } from '../../proto/records.ts'
-import { statOf, writeAtomic } from '../shared/files.ts'
+import { removeFile, statOf, writeAtomic, writeOnce } from '../shared/files.ts'
 import { type AuthorityHome, readCertificate } from './home.ts'
 import { admittedFor } from './members.ts'
 
@@ -70,7 +70,10 @@ function ownerOf(home: AuthorityHome, key: Uint8Array): string | undefined {
  * over that party's money and end its trust.
  */
 export function checkOwner(home: AuthorityHome, role: Role, name: string, key: Uint8Array): void {
-  const owner = ownerOf(home, key)
+  checkIs(ownerOf(home, key), role, name)
+}
+
+function checkIs(owner: string | undefined, role: Role, name: string): void {
   if (owner && owner !== `${role} ${name}`)
     throw new MupibError('conflict', `this is the key of the ${owner}`, { field: 'publicKey' })
 }
@@ -81,11 +84,22 @@ export const issuedFor = (home: AuthorityHome, role: Role, name: string, key: Ui
     bytesEqual(certificate.facts.publicKey, key) ? [certificate] : [],
   )
 
-/** Stores a certificate, and whose key it is for, before it is handed out. */
+/**
+ * Stores a certificate, and whose key it is for, before it is handed out. Another command may have passed the same checks
+ * at the same time: throws `conflict` if it has taken the key, and `already_running` if it has given the person another.
+ */
 export function keepIssued(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate): void {
-  const { role, name, facts } = certificate
-  const [folder, owner] = [folderOf(home, role, name), ownerFile(home, facts.publicKey)]
-  for (const each of [folder, dirname(owner)]) mkdirSync(each, { recursive: true, mode: 0o700 })
-  writeAtomic(owner, `${role} ${name}\n`)
-  writeAtomic(join(folder, `${facts.fingerprint.slice(0, 16)}.pem`), certificateToPem(certificate))
+  const { role, name, facts, replacedKeys } = certificate
+  const [folder, ownersFile] = [folderOf(home, role, name), ownerFile(home, facts.publicKey)]
+  for (const each of [folder, dirname(ownersFile)]) mkdirSync(each, { recursive: true, mode: 0o700 })
+  if (!writeOnce(ownersFile, `${role} ${name}\n`)) checkIs(readFileSync(ownersFile, 'utf8').trim(), role, name)
+  const file = join(folder, `${facts.fingerprint.slice(0, 16)}.pem`)
+  writeAtomic(file, certificateToPem(certificate))
+  // each command looks after it has written, so at least one of two sees the other
+  const linked = [toHex(facts.publicKey), ...replacedKeys]
+  if (!personRoles.includes(role) || keysOf(issuedTo(home, role, name)).every(key => linked.includes(key))) return
+  removeFile(file)
+  throw new MupibError('already_running', `another command has just given ${name} a key`, {
+    hint: 'if this one is still wanted, repeat it with another folder',
+  })
 }
