@@ -1,7 +1,9 @@
 // A user's channels: opened at the bank, paid from over a stream to the vendor, closed on the ledger. They are stored
 // in the wallet's folder `channels`, separate from its tokens.
+
 import { createBackoff } from '../../node/p2p/backoff.ts'
 import { abandon } from '../../node/shut-down.ts'
+import { Turn } from '../../node/turn.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import {
   type ChannelTerms,
@@ -82,6 +84,7 @@ export class WalletChannels {
   readonly #parties: Counterparties
   readonly #news: MemberNews
   readonly #ending: AbortSignal
+  readonly #learning = new Turn()
 
   private constructor(home: WalletHome, store: ChannelStore, news: MemberNews, ending: AbortSignal) {
     this.#news = news
@@ -238,13 +241,14 @@ export class WalletChannels {
   }
 
   /** Stores what the ledger certified and returns it, unless something newer is known. */
-  async learn(certified: CertifiedStatus): Promise<ChannelStatus> {
-    const { status, answer } = certified
-    const known = this.store.certified(status.channel)?.status
-    // or a bank could take back the proof of what it owes
-    if (known && channelStage(known.state) > channelStage(status.state)) return known
-    await this.store.putCertified(status.channel, answer)
-    return status
+  learn({ status, answer }: CertifiedStatus): Promise<ChannelStatus> {
+    return this.#learning.run(async () => {
+      const known = this.store.certified(status.channel)?.status
+      // or a bank could take back the proof of what it owes
+      if (known && channelStage(known.state) > channelStage(status.state)) return known
+      await this.store.putCertified(status.channel, answer)
+      return status
+    })
   }
 
   /** Asks the bank for a channel's status, and stores it. Throws `unreachable`, `undecided`. */

@@ -310,6 +310,46 @@ describe('a channel of a wallet', () => {
     await expect(openChannel(pair.whose, { channel })).rejects.toMatchObject({ code: 'already_settled' })
   })
 
+  it('stays known to a vendor that takes its offer again while it is forgetting it', async () => {
+    const pair = await Pair.start()
+    // the vendor does not hear of the opening
+    await pair.till.stop()
+    vi.spyOn(ChannelLedger.prototype, 'news').mockRejectedValue(new MupibError('timeout', 'later'))
+    await pair.restartTill()
+    const vendor = pair.till.channels!
+    const accepting = vi.spyOn(vendor, 'accept')
+    vi.spyOn(vendor, 'opened').mockRejectedValue(new MupibError('bad_input', 'no'))
+    await pair.open(100).catch(() => {})
+    const [client, terms, signature] = accepting.mock.calls[0]!
+    vi.useFakeTimers({ toFake: ['Date'], now: terms.openBy + 10_000, shouldAdvanceTime: true })
+    const { drop } = ChannelStore.prototype
+    const repeated = withResolvers<unknown>()
+    vi.spyOn(ChannelStore.prototype, 'drop').mockImplementationOnce(async function (this: ChannelStore, channel) {
+      const repeat = vendor.accept(client, terms, signature)
+      repeated.resolve(repeat)
+      await timers.atMost(200, repeat)
+      return drop.call(this, channel)
+    })
+    const another = { ...terms, nonce: randomSeed(), openBy: Date.now() + 1_000 }
+    await vendor.accept(client, another, signature).catch(() => {})
+    await repeated.promise
+    await expect(vendor.show(channelDigest(terms))).resolves.toBeDefined()
+  })
+
+  it('keeps its later state in the wallet, although an earlier one is told at the same time', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    const home = openWalletHome(pair.dir)
+    const own = await WalletChannels.open(home, new AbortController().signal)
+    onTestFinished(() => own.close())
+    const opening = own.store.certified(channel)!
+    const client = signClose(channel, 'client', 0, home.key)
+    await pair.world.bank.channels.close(channel, { form: 'client', index: 0, client })
+    const later = await own.ledger.status(channel, own.ledger.bankOf(own.terms(channel)))
+    await Promise.all([own.learn(later), own.learn(opening)])
+    expect(own.store.certified(channel)!.status.state).toBe(later.status.state)
+  })
+
   it('stays in the wallet if the vendor refuses it after the bank has taken the money', async () => {
     const pair = await Pair.start()
     vi.spyOn(pair.till.channels!, 'show').mockRejectedValue(new MupibError('bad_input', 'no'))
