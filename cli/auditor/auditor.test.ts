@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
@@ -448,6 +449,54 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     await expect(ask()).rejects.toMatchObject({ code: 'rate_limited' })
     for (const validator of world.net.validators) validator.script = undefined
     await expect.poll(ask, { timeout: 10_000 }).toEqual({ states: { [serial]: 'consumed' } })
+  })
+
+  /** Returns an auditor without a store, while the ledger holds back the block with the lost store's only payment. */
+  async function withLateBlock(tokens: number, database: Database = createMemoryDatabase()) {
+    const first = await open()
+    const user = await world.user(tokens)
+    world.net.ledger.isHolding = true
+    const { payment, digest } = await world.buy(first, user, user.tokens)
+    const authorization = statementToJson(first.context.store.payments.authorization(digest)!)
+    await first.outbox.settled()
+    void first.queues.flush().catch(() => {})
+    await vi.waitFor(() => expect(world.net.ledger.waitingRecords).toBe(1))
+    await first.close()
+    const second = await world.auditorAt(first.home, database, true)
+    opened.push(second)
+    const presented = { ...world.presented(user, payment), shown: { authorization } }
+    const present = async () => said(await second.intake.present(presented, world.vendor.certificate))
+    const takenUp = () => vi.waitFor(() => expect(second.queues.state(user.key)?.last.number).toBe(1), 5_000)
+    return { second, digest, present, takenUp }
+  }
+
+  it('and a paid payment is in one block only, though its till comes after that was decided late', async () => {
+    const { second, digest, present, takenUp } = await withLateBlock(3)
+    world.net.ledger.release()
+    await takenUp()
+    expect(await present()).toBe('approved')
+    await second.flush()
+    expect(decidedPayloads().get(digest)).toBe(1)
+  })
+
+  it('nor one of its own that is still being written when a lost block is decided', async () => {
+    const memory = createMemoryDatabase()
+    let written = Promise.resolve()
+    let told: Promise<string> | undefined
+    // from when the till comes, each write takes a while
+    const write: Database['write'] = (...given) => {
+      written = written.then(() => told && pause(100)).then(() => memory.write(...given))
+      return written
+    }
+    const { second, digest, present, takenUp } = await withLateBlock(6, { ...kept(memory), write })
+    for (const validator of world.net.validators)
+      validator.script = frame => {
+        if (frame.type === 'queryRecord') told ??= present()
+        return false
+      }
+    world.net.ledger.release()
+    await takenUp()
+    expect(ruled(second, digest)).toBe(await told)
   })
 
   it.each([

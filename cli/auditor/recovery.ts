@@ -182,12 +182,17 @@ interface Implied {
 
 /** Gives a payment of a lost block its answer, unless it has a final one, and settles it. */
 function ruleOn(
-  { store, home, money }: Context,
+  { home, money }: Context,
   { authorizations, settling }: RulingParts,
   paid: Paid,
   { transaction: { payload, tokens }, known, answer }: Implied,
 ): Change[] {
-  if (isDecided(store, payload)) return []
+  // including an answer that is still being written
+  const before = authorizations.known(payload)?.statement
+  // only its transfer had shown it; without the block's number, it would go into another when its till brings it
+  if (before?.answer === 'approved' && before.block === 0 && settling.isUnclaimed(payload))
+    return [authorizations.rule(payload, { ...answer, answer: 'approved', reason: '' })]
+  if (before && before.answer !== 'pending') return []
   const ruling = authorizations.rule(payload, answer)
   if (answer.answer !== 'approved' || money.settlement(payload)) return [ruling]
   const transfer = paid.get(payload)
