@@ -217,7 +217,7 @@ describe('an auditor that accepts both banks', () => {
     }
     await auditor.flush()
     await till.stop()
-    const { holds, checks } = await reconcile({ dir: auditor.home.dir } as Output, await auditBooks(auditor))
+    const { holds, checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor))
     expect([holds, checks.filter(check => !check.holds)]).toEqual([true, []])
   })
 

@@ -4,6 +4,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import type { Auditor } from './auditor.ts'
+import type { OpenRedemption } from './money-store.ts'
 
 /** One thing that must hold; amounts in minor units. */
 export interface Check {
@@ -75,8 +76,9 @@ async function auditBlocks(auditor: Auditor): Promise<{ checks: Check[]; redempt
   const unbalanced: string[] = []
   const redemptions: RedeemedRow[] = []
   const sums = { blocks: 0, proved: 0, settled: 0n, accounted: 0n, consumed: 0n, received: 0n }
-  const open = auditor.outbox.openRedemptions()
+  const blocks: { user: string; number: number; record: string }[] = []
   for await (const { user, number, books } of auditor.blockBooks()) {
+    blocks.push({ user, number, record: books.record })
     const label = `block ${number} of ${user}`
     sums.blocks += 1
     const consumed = consumedOf(auditor, user, number, keys)
@@ -89,13 +91,20 @@ async function auditBlocks(auditor: Auditor): Promise<{ checks: Check[]; redempt
     sums.settled += books.paid + books.margin
     sums.accounted += books.received + books.covered
     if (books.paid + books.margin !== books.received + books.covered) unbalanced.push(label)
-    const due = open.filter(of => of.user === user && of.number === number)
+  }
+  // A block is decided, then its redemption is open, and then it is paid. Read in this order, none slips through.
+  const open = new Map<string, OpenRedemption[]>()
+  for (const due of (await money.openRedemptions()).values()) {
+    const block = `${due.user} ${due.number}`
+    open.set(block, [...(open.get(block) ?? []), due])
+  }
+  for (const { user, number, record } of blocks) {
+    const due = open.get(`${user} ${number}`) ?? []
     // the bank may have lost what is being repeated
     for (const { bank, amount } of await money.redeemed(user, number))
       if (!due.some(of => of.bank === bank))
-        redemptions.push({ record: books.record, bank, amount: amount.toString(), state: 'redeemed' })
-    for (const { bank, amount } of due)
-      redemptions.push({ record: books.record, bank, amount: amount.toString(), state: 'open' })
+        redemptions.push({ record, bank, amount: amount.toString(), state: 'redeemed' })
+    for (const { bank, amount } of due) redemptions.push({ record, bank, amount: amount.toString(), state: 'open' })
   }
   const owed = redemptions.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
   return {
@@ -132,7 +141,6 @@ function consumedOf(auditor: Auditor, user: string, number: number, keys: readon
 
 async function auditSettlements(auditor: Auditor): Promise<{ check: Check; settlements: SettledRow[] }> {
   const { money, store } = auditor.context
-  const open = new Set(auditor.outbox.openTransfers().map(({ payload }) => payload))
   const faults: string[] = []
   const paid = new Map<string, bigint>()
   const due = new Map<string, bigint>()
@@ -144,7 +152,6 @@ async function auditSettlements(auditor: Auditor): Promise<{ check: Check; settl
     if (store.payments.authorization(payload)?.statement.answer !== 'approved')
       faults.push(`payment ${payload} is not delivered`)
     if (vendorName !== '' && !store.payments.presented(payload)) faults.push(`payment ${payload} is not kept`)
-    const state = !transfer ? 'none' : open.has(payload) ? 'open' : 'paid'
     settlements.push({
       payload,
       vendor,
@@ -152,13 +159,15 @@ async function auditSettlements(auditor: Auditor): Promise<{ check: Check; settl
       worth: worth.toString(),
       transfer: amount.toString(),
       bank: transfer?.statement.bank,
-      state,
+      state: transfer ? 'paid' : 'none',
     })
   }
+  // read last, or a transfer that was ordered meanwhile would count as paid
+  const open = new Set((await money.openTransfers()).values())
   const sum = (of: ReadonlyMap<string, bigint>): bigint => [...of.values()].reduce((all, each) => all + each, 0n)
   const whole = new Map([...due].map(([vendor, amount]) => [vendor, amount / 10_000n]))
   for (const [vendor, amount] of whole)
     if (paid.get(vendor) !== amount) faults.push(`vendor ${vendor} is paid ${paid.get(vendor)}, due is ${amount}`)
   const check = checkOf('each vendor is paid the whole units of its due', sum(whole), sum(paid), faults)
-  return { check, settlements }
+  return { check, settlements: settlements.map(row => (open.has(row.payload) ? { ...row, state: 'open' } : row)) }
 }

@@ -69,9 +69,8 @@ export function addBooks(auditor: Command): void {
         await withAuditor(output, async operations => output.result(await operations.books(), booksText))
         return
       }
-      const audit = await withAuditor(output, operations => operations.audit())
       const { reconcile } = await import('./reconcile.ts')
-      const reconciled = await reconcile(output, audit)
+      const reconciled = await reconcile(output, () => withAuditor(output, operations => operations.audit()))
       output.result(reconciled, reconciledText)
       if (reconciled.holds) return
       const { unchecked } = reconciled

@@ -13,7 +13,7 @@ import { identify, openAccount } from '../testing/bank.ts'
 import { userKey } from '../testing/homes.ts'
 import { run as runHere } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
-import { auditBooks } from './audit.ts'
+import { type Audit, auditBooks } from './audit.ts'
 import { reconcile } from './reconcile.ts'
 
 let world: PartyWorld | undefined
@@ -50,54 +50,58 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   expect(await world.bank.statement(account)).toHaveLength(statementRowsMax)
   expect(rows.filter(({ kind }) => kind !== 'deposit')).toHaveLength(3)
   const audit = await auditBooks(auditor)
-  const good = await reconcile(output, audit)
+  const compare = (ours: Audit) => reconcile(output, async () => ours)
+  const good = await compare(audit)
   expect(good.checks.filter(({ holds }) => !holds)).toEqual([])
   expect(good).toMatchObject({
     holds: true,
     inFlight: { transfers: { count: 0 }, redemptions: { count: 0 }, sales: 0 },
   })
+  // payments after the first audit are no difference
+  const later = vi.fn(async () => audit).mockResolvedValueOnce({ ...audit, settlements: [], redemptions: [] })
+  expect(await reconcile(output, later)).toMatchObject({ holds: true })
   // an auditor that continues with a new key has the same account
   const { certificate, key } = await identify(world.net, 'auditor', 'auditor', userKey('the later auditor'))
   const admission = { kind: 'membership', action: 'admit', name: 'auditor', role: 'auditor', tokenValue: 0n } as const
   auditor.home.members.apply({ ...admission, certificate: certificate.facts } as Membership)
   Object.assign(auditor.home, { key })
-  expect((await reconcile(output, await auditBooks(auditor))).holds).toBe(true)
+  expect((await reconcile(output, () => auditBooks(auditor))).holds).toBe(true)
   // the auditor is on another machine, so it asks the bank over HTTP
   fs.renameSync(path.join(dir, 'bank'), path.join(dir, 'elsewhere'))
-  const remote = await reconcile(output, audit)
+  const remote = await compare(audit)
   expect(remote).toMatchObject({ holds: true, unchecked: [] })
   expect(remote.checks).toHaveLength(good.checks.length - 1)
-  expect((await reconcile(output, { ...audit, settlements: [] })).holds).toBe(false)
+  expect((await compare({ ...audit, settlements: [] })).holds).toBe(false)
   for (const wrong of [{ amount: 1.5 }, { reference: 'a'.repeat(20_000) }]) {
     const row = { kind: 'redeem', time: 0, amount: 1n, balance: 0n, reference: 'a'.repeat(64), ...wrong }
     vi.spyOn(world.bank, 'statement').mockResolvedValueOnce([row] as never)
-    expect((await reconcile(output, audit)).unchecked).toMatchObject([
+    expect((await compare(audit)).unchecked).toMatchObject([
       { reason: expect.stringMatching(/^the statement of bank/) },
     ])
   }
   const page = await world.bank.statement(account)
   const repeating = vi.spyOn(world.bank, 'statement').mockResolvedValue(page)
-  expect((await reconcile(output, audit)).unchecked).toMatchObject([{ reason: expect.stringContaining('entry') }])
+  expect((await compare(audit)).unchecked).toMatchObject([{ reason: expect.stringContaining('entry') }])
   repeating.mockRestore()
   const services = path.join(dir, 'services.json')
   const known = fs.readFileSync(services)
   fs.writeFileSync(services, '{}')
-  const alone = await reconcile(output, audit)
+  const alone = await compare(audit)
   expect(alone).toMatchObject({ holds: false, unchecked: [{ check: 'what bank has paid' }] })
   expect(alone.checks.every(({ holds }) => holds)).toBe(true)
   fs.writeFileSync(services, known)
   fs.renameSync(path.join(dir, 'elsewhere'), path.join(dir, 'bank'))
   const [first, ...rest] = audit.settlements
-  const forgotten = await reconcile(output, { ...audit, settlements: rest })
+  const forgotten = await compare({ ...audit, settlements: rest })
   expect(forgotten.checks.filter(({ holds }) => !holds).map(({ check }) => check)).toEqual([
     'bank has paid vendors what was transferred',
     'kiosk has delivered what was settled',
   ])
-  const dearer = await reconcile(output, { ...audit, settlements: [{ ...first!, worth: '9' }, ...rest] })
+  const dearer = await compare({ ...audit, settlements: [{ ...first!, worth: '9' }, ...rest] })
   expect(dearer.checks.flatMap(({ faults }) => faults)).toEqual([
     `payment ${first!.payload}: 9 here, ${first!.worth} there`,
   ])
-  const open = await reconcile(output, { ...audit, settlements: [{ ...first!, state: 'open' }, ...rest] })
+  const open = await compare({ ...audit, settlements: [{ ...first!, state: 'open' }, ...rest] })
   expect(open).toMatchObject({ holds: true, inFlight: { transfers: { count: 1 } } })
 
   // the auditor's own books are held to its verdicts and payments
@@ -143,4 +147,25 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     exitCode: 1,
     output: expect.stringMatching(/^DOES NOT HOLD +every kept verdict/m),
   })
+})
+
+it('an audit finds every order to the bank that is made while it reads', async () => {
+  world = await PartyWorld.start()
+  const auditor = await world.auditor(10)
+  await world.till('kiosk')
+  const wallet = await world.wallet('alice', 4)
+  await wallet.withdraw(4)
+  world.address('bank', 'http://127.0.0.1:9')
+  const { money } = auditor.context
+  for (const rows of ['blockBooks', 'settlements'] as const) {
+    const read = money[rows].bind(money)
+    vi.spyOn(money, rows).mockImplementationOnce(async function* () {
+      await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 2n })
+      await auditor.queues.flush()
+      yield* read()
+    } as never)
+  }
+  const { checks, settlements, redemptions } = await auditBooks(auditor)
+  expect(checks.filter(({ holds }) => !holds)).toEqual([])
+  expect([...settlements, ...redemptions].map(({ state }) => state)).toEqual(['open', 'open', 'open'])
 })

@@ -182,12 +182,19 @@ async function* statementRows(bank: string, page: (after: number) => Promise<unk
   throw new MupibError('malformed', `the statement of ${bank} does not end`)
 }
 
+/** What the others say, by their names. */
+interface OthersBooks {
+  readonly banks: ReadonlyMap<string, BankBooks>
+  readonly vendors: ReadonlyMap<string, readonly SaleRow[]>
+  readonly unchecked: Reconciled['unchecked']
+}
+
 /**
- * Compares with the auditor's banks, over HTTP unless they are in the directory, and with the vendors whose homes are
- * there, or else beside its services.json.
+ * Reads the books of the auditor's banks, over HTTP unless they are in the directory, and those of the vendors whose homes
+ * are there, or else beside its services.json.
  */
-export async function reconcile(output: Output, audit: Audit): Promise<Reconciled> {
-  const checks = [...audit.checks]
+async function othersBooks(output: Output, audit: Audit): Promise<OthersBooks> {
+  const [banks, vendors] = [new Map<string, BankBooks>(), new Map<string, readonly SaleRow[]>()]
   const unchecked: { check: string; reason: string }[] = []
   const own = await ownBank(output)
   const { own: settings, servicesFile } = openAuditorHome(output.dir)
@@ -196,23 +203,56 @@ export async function reconcile(output: Output, audit: Audit): Promise<Reconcile
     ...[...audit.settlements, ...audit.redemptions].flatMap(row => row.bank ?? []),
   ]))
     try {
-      const books = bank === own?.name ? own.books : await remoteBooks(output, audit, bank)
-      checks.push(...bankChecks(audit, bank, books))
+      banks.set(bank, bank === own?.name ? own.books : await remoteBooks(output, audit, bank))
     } catch (error) {
       unchecked.push({ check: `what ${bank} has paid`, reason: toMupibError(error).message })
     }
-  let sales = 0
   // from its own folder, too, an auditor of a local network finds the vendors
   const network = vendorNames(output.dir).length > 0 ? output.dir : dirname(servicesFile)
   for (const name of vendorNames(network))
     try {
       const { salesOf } = await import('../vendor/operations.ts')
-      const { check, open } = vendorCheck(audit, name, (await salesOf(network, name)) as unknown as SaleRow[])
-      checks.push(check)
-      sales += open
+      vendors.set(name, (await salesOf(network, name)) as unknown as SaleRow[])
     } catch (error) {
       unchecked.push({ check: `what ${name} has delivered`, reason: toMupibError(error).message })
     }
+  return { banks, vendors, unchecked }
+}
+
+const digestsIn = ({ settlements, redemptions }: Audit): Set<string> =>
+  new Set([...settlements.map(({ payload }) => payload), ...redemptions.map(({ record }) => record)])
+
+/**
+ * Compares an audit with the books of banks and vendors. These are read later, while payments go on. So if they differ,
+ * a second audit tells what has happened since the first, and that is left out.
+ */
+export async function reconcile(output: Output, auditNow: () => Promise<Audit>): Promise<Reconciled> {
+  const audit = await auditNow()
+  const others = await othersBooks(output, audit)
+  const reconciled = compareAll(audit, others, new Set())
+  if (reconciled.checks.slice(audit.checks.length).every(({ holds }) => holds)) return reconciled
+  const newer = digestsIn(await auditNow())
+  for (const digest of digestsIn(audit)) newer.delete(digest)
+  return compareAll(audit, others, newer)
+}
+
+function compareAll(audit: Audit, { banks, vendors, unchecked }: OthersBooks, newer: ReadonlySet<string>): Reconciled {
+  const ofVendors = [...vendors].map(([name, sales]) =>
+    vendorCheck(
+      audit,
+      name,
+      sales.filter(({ payment }) => !newer.has(payment)),
+    ),
+  )
+  const ofBanks = [...banks].flatMap(([name, books]) =>
+    bankChecks(audit, name, {
+      ...books,
+      transfers: books.transfers.filter(({ payload }) => !newer.has(payload)),
+      redemptions: books.redemptions.filter(({ record }) => !newer.has(record)),
+    }),
+  )
+  const checks = [...audit.checks, ...ofBanks, ...ofVendors.map(({ check }) => check)]
+  const sales = ofVendors.reduce((sum, { open }) => sum + open, 0)
   const openTransfers = audit.settlements.filter(({ state }) => state === 'open').map(({ transfer }) => transfer)
   const openRedemptions = audit.redemptions.filter(({ state }) => state === 'open').map(({ amount }) => amount)
   const counted = (amounts: readonly string[]) => ({ count: amounts.length, amount: sumOf(amounts).toString() })

@@ -46,7 +46,7 @@ async function faults(auditor: Auditor): Promise<unknown[]> {
     writeRunFile(path.join(dir, folder, 'run.json'), about)
   }
   const output = { dir, json: true, quiet: true, yes: true, progress: () => {} } as unknown as Output
-  const { checks, unchecked } = await reconcile(output, await auditBooks(auditor))
+  const { checks, unchecked } = await reconcile(output, () => auditBooks(auditor))
   return [...checks.filter(({ holds }) => !holds), ...unchecked]
 }
 
