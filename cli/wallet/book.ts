@@ -30,6 +30,7 @@ export class WalletBook {
   readonly #open: Map<number, Entry>
   #totals: Totals
   #lastNumber: number
+  #lastWrite = Promise.resolve()
   #restoration: Restoration | undefined
 
   private constructor(
@@ -171,6 +172,12 @@ export class WalletBook {
   }
 
   #write(operations: readonly WriteOp[]): Promise<void> {
-    return this.store.write(operations)
+    this.#lastWrite = this.store.write(operations)
+    return this.#lastWrite
+  }
+
+  /** Resolves once all changes so far are on disk. They show in memory before that. */
+  written(): Promise<void> {
+    return this.#lastWrite
   }
 }

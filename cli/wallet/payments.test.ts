@@ -10,6 +10,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
+import { atMost } from '../shared/timers.ts'
 import { openAccount } from '../testing/bank.ts'
 import { restoreCopy } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
@@ -63,6 +64,20 @@ it('a wallet sends no payment, order or return that is not on its disk', async (
     await expect(call(wallet)).rejects.toMatchObject({ code: 'disk_full' })
     expect(asked.flatMap(({ mock }) => mock.calls.map(([, , path]) => path.split('?')[0]))).not.toContain(`/${route}`)
   }
+})
+
+it('nor does a recovery send what another call is still writing', async () => {
+  const { world } = await setUp(20)
+  const wallet = await world.wallet('alice', 2)
+  let recovering: Promise<unknown> | undefined
+  vi.spyOn(wallet.book.store, 'write').mockImplementation(async () => {
+    recovering ??= wallet.recover().catch(() => {})
+    await atMost(300, recovering)
+    throw new MupibError('disk_full', 'no space')
+  })
+  await expect(wallet.withdraw(1)).rejects.toMatchObject({ code: 'disk_full' })
+  await recovering
+  expect(world.moneyOf(wallet)).toBe(2n)
 })
 
 it('a wallet reports no outcome that is not on its disk', async () => {
@@ -360,6 +375,16 @@ describe('a wallet whose folder is an old copy', () => {
     const auditor = await worlds[0]!.scriptedAuditor()
     auditor.tokenState = () => 'unsure'
     await old.book.doubt(2)
+    await expect(old.checkRestored()).rejects.toMatchObject({ code: 'too_early' })
+    expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
+  })
+
+  it('frees no token on answers from before it was found old again', async () => {
+    const old = await oldCopy(async () => {})
+    const auditor = await worlds[0]!.scriptedAuditor()
+    auditor.tokenState = () => 'unknown'
+    await old.book.doubt(2)
+    vi.spyOn(old.book, 'strandedPayments').mockImplementationOnce(() => old.book.doubt(Date.now()).then(() => []))
     await expect(old.checkRestored()).rejects.toMatchObject({ code: 'too_early' })
     expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
   })

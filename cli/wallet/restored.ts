@@ -119,6 +119,8 @@ export async function checkRestored(
     statesAt('bank', parties, home, unchecked),
     book.strandedPayments(),
   ])
+  // the store was found to be old once more, so these answers may be from before the original's last payments
+  if (book.restoration!.restoredAt !== restoredAt) return checkRestored(parties, home, book, book.restoration!)
   const stranded = new Set(payments.flatMap(({ payment }) => payment.tokens.map(tokenName)))
   // An auditor's word alone ends no token. If it is true, the bank will say the same once it has paid.
   const used = unchecked.filter((token, at) => atBank[at] === 'consumed' && book.isUnchanged(token))

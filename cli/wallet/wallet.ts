@@ -126,7 +126,10 @@ export class Wallet {
   #once<T extends Entry>(entry: T, work: () => Promise<T>): Promise<Outcome<T>> {
     const busy = this.#busy.get(entry.number)
     if (busy) return busy as Promise<Outcome<T>>
-    const run = work()
+    // `recover` may have come upon an entry that another call is still writing
+    const run = this.book
+      .written()
+      .then(work)
       .then(
         done => ({ entry: done, problem: undefined }),
         error => this.#failed(entry, toMupibError(error)),
