@@ -1,6 +1,5 @@
 // Checks the auditor's own books: verifies every stored verdict again and recomputes every sum. Also lists what has
 // to be compared with the books of banks and vendors.
-import { toHex } from '../../proto/bytes.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import type { Auditor } from './auditor.ts'
@@ -36,8 +35,7 @@ export interface RedeemedRow {
 }
 
 export interface Audit {
-  /** With every key that it has had, because banks know its accounts by the first key. */
-  readonly auditor: { readonly name: string; readonly keys: readonly string[] }
+  readonly auditor: { readonly name: string }
   readonly checks: readonly Check[]
   readonly settlements: readonly SettledRow[]
   readonly redemptions: readonly RedeemedRow[]
@@ -58,11 +56,10 @@ export function checkOf(
 
 /** Compares the auditor's books with its verdicts and settlements. */
 export async function auditBooks(auditor: Auditor): Promise<Audit> {
-  const { members, name } = auditor.home
   const { checks, redemptions } = await auditBlocks(auditor)
   const { check, settlements } = await auditSettlements(auditor)
   return {
-    auditor: { name, keys: members.named('auditor', name).certificates.map(({ publicKey }) => toHex(publicKey)) },
+    auditor: { name: auditor.home.name },
     checks: [...checks, check],
     settlements,
     redemptions,

@@ -14,6 +14,7 @@ import { userKey } from '../testing/homes.ts'
 import { run as runHere } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { type Audit, auditBooks } from './audit.ts'
+import { statementRows } from './others-books.ts'
 import { reconcile } from './reconcile.ts'
 
 let world: PartyWorld | undefined
@@ -147,6 +148,16 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     exitCode: 1,
     output: expect.stringMatching(/^DOES NOT HOLD +every kept verdict/m),
   })
+})
+
+it('a statement that never ends is refused', async () => {
+  const page = async (after: number) => ({
+    rows: Array.from({ length: statementRowsMax }, (_, at) => ({ entry: after + at + 1 })),
+  })
+  const reading = async (): Promise<void> => {
+    for await (const _ of statementRows('bank', page, 5_000));
+  }
+  await expect(reading()).rejects.toThrow('does not end')
 })
 
 it('an audit finds every order to the bank that is made while it reads', async () => {

@@ -1,25 +1,8 @@
 // Compares the auditor's books with those of its banks, and of vendors whose stores are at hand: what one says it
 // paid, another must have received.
-import { readdirSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
-import { toHex } from '../../proto/bytes.ts'
-import { MupibError } from '../../proto/errors.ts'
-import { limits } from '../../proto/limits.ts'
-import { statementRowsMax } from '../bank/json.ts'
-import { withBank } from '../bank/lazy.ts'
-import { identityOf } from '../shared/actor-home.ts'
-import { FieldReader } from '../shared/config.ts'
-import { toMupibError } from '../shared/errors.ts'
-import { statOf } from '../shared/files.ts'
-import { signedCall } from '../shared/http.ts'
-import { CertificateChecks } from '../shared/identity.ts'
-import { MemberNews } from '../shared/member-news.ts'
 import type { Output } from '../shared/output.ts'
-import { serviceNamed } from '../shared/services.ts'
 import { type Audit, type Check, checkOf } from './audit.ts'
-import { openAuditorHome } from './home.ts'
-import { paidTransfers } from './paid-transfers.ts'
+import { type BankBooks, type OthersBooks, othersBooks, type SaleRow } from './others-books.ts'
 
 export interface Reconciled {
   readonly checks: readonly Check[]
@@ -29,28 +12,9 @@ export interface Reconciled {
     readonly sales: number
   }
   /** What could not be checked, and why. */
-  readonly unchecked: readonly { readonly check: string; readonly reason: string }[]
+  readonly unchecked: OthersBooks['unchecked']
   /** True if every check was made and holds. */
   readonly holds: boolean
-}
-
-interface BankBooks {
-  /** Undefined for a bank that shows only the auditor's own account. */
-  readonly check?: { readonly holds: boolean; readonly sum: string; readonly faults: readonly string[] }
-  readonly transfers: readonly {
-    readonly auditor: string
-    readonly payload: string
-    readonly payee: string
-    readonly amount: string
-  }[]
-  readonly redemptions: readonly { readonly auditor: string; readonly record: string; readonly amount: string }[]
-}
-
-interface SaleRow {
-  readonly payment: string
-  readonly auditor: string
-  readonly price: unknown
-  readonly state: string
 }
 
 const sumOf = (amounts: readonly string[]): bigint => amounts.reduce((sum, amount) => sum + BigInt(amount), 0n)
@@ -65,15 +29,14 @@ function compare(ours: ReadonlyMap<string, string>, theirs: ReadonlyMap<string, 
 }
 
 function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
-  const own = new Set(audit.auditor.keys)
   const openTransfers = new Set(audit.settlements.filter(({ state }) => state === 'open').map(({ payload }) => payload))
   const paid = audit.settlements.filter(row => row.state === 'paid' && row.bank === bank)
   // a transfer that the bank has carried out, but whose reply has not arrived, still counts as in flight here
-  const transfers = books.transfers.filter(({ auditor, payload }) => own.has(auditor) && !openTransfers.has(payload))
+  const transfers = books.transfers.filter(({ payload }) => !openTransfers.has(payload))
   const ofBank = audit.redemptions.filter(row => row.bank === bank)
   const openRecords = new Set(ofBank.filter(({ state }) => state === 'open').map(({ record }) => record))
   const redeemed = ofBank.filter(({ state }) => state === 'redeemed')
-  const redemptions = books.redemptions.filter(({ auditor, record }) => own.has(auditor) && !openRecords.has(record))
+  const redemptions = books.redemptions.filter(({ record }) => !openRecords.has(record))
   const transferKey = (vendor: string, payload: string): string => `${payload} to ${vendor}`
   const { check } = books
   return [
@@ -119,104 +82,6 @@ function vendorCheck(audit: Audit, vendor: string, sales: readonly SaleRow[]): {
     ),
   )
   return { check, open: open.size }
-}
-
-const vendorNames = (dir: string): string[] => {
-  const folder = join(dir, 'vendors')
-  return statOf(folder) === undefined
-    ? []
-    : readdirSync(folder).filter(name => statOf(join(folder, name, 'config.json')))
-}
-
-/** Reads the complete books of the bank in this directory. */
-async function ownBank(output: Output): Promise<{ readonly name: string; readonly books: BankBooks } | undefined> {
-  if (!statOf(join(output.dir, 'bank', 'config.json'))) return undefined
-  const { openBankHome } = await import('../bank/home.ts')
-  const { name } = openBankHome(output.dir)
-  return withBank(output, async operations => ({ name, books: (await operations.books()) as unknown as BankBooks }))
-}
-
-/** Reads what a remote bank shows the auditor about its account. */
-async function remoteBooks(
-  output: Output,
-  { auditor, settlements, redemptions: due }: Audit,
-  bank: string,
-): Promise<BankBooks> {
-  const home = openAuditorHome(output.dir)
-  // the home knows only genesis, but certificates may have been renewed or admitted since
-  const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank, auditors: [] })
-  await news.refresh()
-  await news.close()
-  const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots, home.members) }
-  const peer = serviceNamed(home.servicesFile, bank, 'bank')
-  const [key = ''] = auditor.keys
-  const transfers: BankBooks['transfers'][number][] = []
-  const redemptions: BankBooks['redemptions'][number][] = []
-  const page = (after: number) => signedCall(caller, peer, 'GET', `/statement?after=${after}`)
-  for await (const row of statementRows(bank, page, settlements.length + due.length + otherRowsMax))
-    if (row.raw('kind') === 'redeem') {
-      const amount = String(row.amount('amount', limits.amount))
-      redemptions.push({ auditor: key, record: row.hex('reference', 32), amount })
-    }
-  for await (const { statement } of paidTransfers(caller, home, bank)) {
-    const { payload, payee, amount } = statement
-    transfers.push({ auditor: key, payload, payee: toHex(payee), amount: amount.toString() })
-  }
-  return { transfers, redemptions }
-}
-
-/** Rows of an auditor's statement besides those in its audit: deposits, and what has happened since. */
-const otherRowsMax = 1_000_000
-
-/** Yields the rows of a statement page by page. Throws `malformed`, also for a bank that goes on beyond `most` rows. */
-async function* statementRows(bank: string, page: (after: number) => Promise<unknown>, most: number) {
-  const fieldsOf = (value: unknown): FieldReader => new FieldReader(value, `the statement of ${bank}`, 'malformed')
-  for (let after = 0, count = 0; count <= most; count += statementRowsMax) {
-    const rows = fieldsOf(await page(after))
-      .array('rows', statementRowsMax)
-      .map(fieldsOf)
-    yield* rows
-    if (rows.length < statementRowsMax) return
-    after = rows.at(-1)!.integer('entry', after + 1, Number.MAX_SAFE_INTEGER)
-  }
-  throw new MupibError('malformed', `the statement of ${bank} does not end`)
-}
-
-/** What the others say, by their names. */
-interface OthersBooks {
-  readonly banks: ReadonlyMap<string, BankBooks>
-  readonly vendors: ReadonlyMap<string, readonly SaleRow[]>
-  readonly unchecked: Reconciled['unchecked']
-}
-
-/**
- * Reads the books of the auditor's banks, over HTTP unless they are in the directory, and those of the vendors whose homes
- * are there, or else beside its services.json.
- */
-async function othersBooks(output: Output, audit: Audit): Promise<OthersBooks> {
-  const [banks, vendors] = [new Map<string, BankBooks>(), new Map<string, readonly SaleRow[]>()]
-  const unchecked: { check: string; reason: string }[] = []
-  const own = await ownBank(output)
-  const { own: settings, servicesFile } = openAuditorHome(output.dir)
-  for (const bank of new Set([
-    settings.bank,
-    ...[...audit.settlements, ...audit.redemptions].flatMap(row => row.bank ?? []),
-  ]))
-    try {
-      banks.set(bank, bank === own?.name ? own.books : await remoteBooks(output, audit, bank))
-    } catch (error) {
-      unchecked.push({ check: `what ${bank} has paid`, reason: toMupibError(error).message })
-    }
-  // from its own folder, too, an auditor of a local network finds the vendors
-  const network = vendorNames(output.dir).length > 0 ? output.dir : dirname(servicesFile)
-  for (const name of vendorNames(network))
-    try {
-      const { salesOf } = await import('../vendor/operations.ts')
-      vendors.set(name, (await salesOf(network, name)) as unknown as SaleRow[])
-    } catch (error) {
-      unchecked.push({ check: `what ${name} has delivered`, reason: toMupibError(error).message })
-    }
-  return { banks, vendors, unchecked }
 }
 
 const digestsIn = ({ settlements, redemptions }: Audit): Set<string> =>

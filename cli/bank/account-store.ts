@@ -300,11 +300,6 @@ export class AccountStore implements BooksView {
     return put(actorKey(actorPrefixes.redemption, record), value)
   }
 
-  redemptions(): Promise<Redemption[]> {
-    const range = actorRange(actorPrefixes.redemption)
-    return listRows(this.#database, range, (key, row) => decodeRedemption(toHex(key.subarray(1)), row))
-  }
-
   transfer(auditor: AccountId, payload: Digest): KeptTransfer | undefined {
     const row = this.#database.get(actorKey(actorPrefixes.transfer, auditor, payload))
     return row && decodeTransfer(auditor, row)

@@ -121,9 +121,7 @@ export const publicationToJson = ({ issuedAt, payBy, expiry, ...rest }: Publicat
   expiry: isoTime(expiry),
 })
 
-export const booksToJson = ({ outstandingTokens, transfers, redemptions, ...rest }: BooksReport): Json => ({
+export const booksToJson = ({ outstandingTokens, ...rest }: BooksReport): Json => ({
   ...rest,
   outstandingTokens: outstandingTokens.map(row => ({ ...row, expiry: isoTime(row.expiry) })),
-  transfers: transfers.map(row => ({ ...row, time: isoTime(row.time) })),
-  redemptions: redemptions.map(row => ({ ...row, time: isoTime(row.time) })),
 })

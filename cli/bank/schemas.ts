@@ -48,14 +48,17 @@ const returned = object({
   }),
 })
 
-const statementRow = object({
-  entry: number,
-  time,
-  kind: { type: 'string', enum: Object.keys(entryKinds) },
-  reference: text,
-  amount: signedAmount,
-  balance: amount,
-})
+const statementRow = object(
+  {
+    entry: number,
+    time,
+    kind: { type: 'string', enum: Object.keys(entryKinds) },
+    reference: text,
+    amount: signedAmount,
+    balance: amount,
+  },
+  { payee: hex(32) },
+)
 const statementAbout = `entries of an account, oldest first. A page has ${statementRowsMax} at most; ask again with after= its last entry. format=csv gives text/csv`
 const statementPage = object({ account, rows: list(statementRow) })
 const statementQuery = object({}, { format: { type: 'string', enum: ['json', 'csv'] }, after: countText })
@@ -102,8 +105,6 @@ const books = object({
     }),
   ),
   check: object({ sum: signedAmount, holds: { type: 'boolean' }, faults: list(text) }),
-  transfers: list(object({ entry: number, time, auditor: hex(32), payload: hex(32), payee: hex(32), amount })),
-  redemptions: list(paidFor),
 })
 
 const misconduct = { type: 'string', enum: Object.keys(misconducts) } as const

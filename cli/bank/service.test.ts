@@ -13,6 +13,7 @@ import { signRequest } from '../shared/signed-http.ts'
 import { admit, decideBlock, identify } from '../testing/bank.ts'
 import { keyText, order, ServedBank } from '../testing/bank-service.ts'
 import { payWith, returnWith, userKey } from '../testing/homes.ts'
+import { statementRowsMax } from './json.ts'
 import { createTrustPolicy, type IssuePolicy, openPolicy } from './policy.ts'
 
 let served: ServedBank
@@ -107,6 +108,11 @@ describe('accounts', () => {
     expect(await served.ask(served.operator, 'GET', `/statement/${keyText(user)}`)).toEqual(statement)
     const content = { method: 'GET', path: '/statement?format=csv', body: Buffer.from('') }
     const csv = await fetch(served.base + content.path, { headers: signRequest(user, served.peer, content).headers })
+    expect(csv.headers.get('link')).toBeNull()
+    const [row] = await served.bank.statement(keyText(user))
+    vi.spyOn(served.bank, 'statement').mockResolvedValueOnce(Array(statementRowsMax).fill({ ...row, entry: 7 }))
+    const full = await fetch(served.base + content.path, { headers: signRequest(user, served.peer, content).headers })
+    expect(full.headers.get('link')).toBe('<?format=csv&after=7>; rel="next"')
     expect(csv.headers.get('content-type')).toBe('text/csv; charset=utf-8')
     expect((await csv.text()).split('\r\n')).toEqual([
       'entry,time,kind,reference,amount,balance',
@@ -276,16 +282,17 @@ describe('redemption and transfers', () => {
     await expect(pay(transferTo(vendor, 1n, 'p5', { bank: 'bank-2' }))).rejects.toMatchObject({ code: 'bad_input' })
     const otherNetwork = transferTo(vendor, 1n, 'p5', { network: '00'.repeat(32) })
     await expect(pay(otherNetwork)).rejects.toMatchObject({ code: 'wrong_network' })
-    const books = await served.ask<{ transfers: object[]; redemptions: object[]; check: object }>(
-      served.operator,
+    const { rows } = await served.ask<{ rows: { kind: string; reference: string }[] }>(
+      served.auditor,
       'GET',
-      '/books',
+      '/statement',
     )
-    expect(books.transfers).toMatchObject([{ auditor: keyText(served.auditor), payee: keyText(vendor), amount: '8' }])
-    expect(books.redemptions).toMatchObject([redeemed])
-    const [redemption] = books.redemptions as { record: string }[]
+    expect(rows.filter(({ kind }) => kind === 'transfer')).toMatchObject([{ payee: keyText(vendor), amount: '-8' }])
+    const { reference } = rows.find(({ kind }) => kind === 'redeem')!
     const paidFor = (record: string) => served.ask(served.operator, 'GET', `/redemptions/${record}`)
-    expect([await paidFor(redemption!.record), await paidFor('00'.repeat(32))]).toEqual([{ redemption }, {}])
+    expect(await paidFor(reference)).toMatchObject({ redemption: redeemed })
+    expect(await paidFor('00'.repeat(32))).toEqual({})
+    const books = await served.ask<{ check: object }>(served.operator, 'GET', '/books')
     expect(books.check).toEqual({ sum: '0', holds: true, faults: [] })
   })
 

@@ -1,10 +1,10 @@
 // The bank's reports: an account's statement, and all books checked against the journal.
 import { toHex } from '../../proto/bytes.ts'
 import { channelEscrow } from '../../proto/channel/terms.ts'
-import type { Digest } from '../../proto/hash.ts'
+import type { Transfer } from '../../proto/statements.ts'
 import { isPaidOut } from '../channel/escrow/rules.ts'
 import { isDigest } from '../shared/payment.ts'
-import type { AccountStore, Redemption } from './account-store.ts'
+import type { AccountStore } from './account-store.ts'
 import {
   type AccountId,
   channelOfAccount,
@@ -30,6 +30,8 @@ export interface StatementRow {
   readonly amount: bigint
   /** Balance after the entry. */
   readonly balance: bigint
+  /** The key that the auditor's order names, in the row of a transfer. */
+  readonly payee?: AccountId
 }
 
 export interface PublicationBooks extends TokenCounts {
@@ -38,15 +40,6 @@ export interface PublicationBooks extends TokenCounts {
   /** Value of one token, in minor units. */
   readonly value: bigint
   readonly expiry: number
-}
-
-export interface TransferRow {
-  readonly entry: number
-  readonly time: number
-  readonly auditor: AccountId
-  readonly payload: Digest
-  readonly payee: AccountId
-  readonly amount: bigint
 }
 
 /** The bank's complete position. */
@@ -73,18 +66,24 @@ export interface BooksReport {
     readonly holds: boolean
     readonly faults: readonly string[]
   }
-  readonly transfers: readonly TransferRow[]
-  readonly redemptions: readonly Redemption[]
 }
 
 /** Returns a page of the account's entries after the one with a number, oldest first. Throws `no_account`. */
 export async function statementOf({ accounts }: Context, account: AccountId, after: number): Promise<StatementRow[]> {
   if (!accounts.account(account)) throw noAccountError(account)
   const entries = await accounts.entriesOf(account, after, statementRowsMax)
-  return entries.map(({ number, time, kind, reference, postings }) => {
+  return entries.map(entry => {
+    const { number, time, kind, reference, postings } = entry
     const { amount, balance } = postings.find(posting => posting.account === account)!
-    return { entry: number, time, kind, reference, amount, balance }
+    const order = orderOf(accounts, entry)
+    return { entry: number, time, kind, reference, amount, balance, ...(order && { payee: toHex(order.payee) }) }
   })
+}
+
+/** Returns the signed order for an entry that pays a vendor. The entry may be damaged, and name anything. */
+function orderOf(accounts: AccountStore, { number, kind, scope, reference }: Entry): Transfer | undefined {
+  const kept = kind === 'transfer' && [scope, reference].every(isDigest) && accounts.transfer(scope, reference)
+  return kept && kept.entry === number ? kept.signed.statement : undefined
 }
 
 /** Returns the books, checked against the journal. */
@@ -95,12 +94,10 @@ export async function reportBooks(context: Context): Promise<BooksReport> {
   await replay.catchUp()
   await replay.catchUp()
   // the rest in a turn, so that nothing changes between the rows that are read
-  const position = await sequences.run(() => books.run(() => readPosition(context, replay)))
-  const redemptions = (await accounts.redemptions()).sort((a, b) => a.time - b.time)
-  return { ...position, transfers: replay.transfers, redemptions }
+  return sequences.run(() => books.run(() => readPosition(context, replay)))
 }
 
-async function readPosition(context: Context, replay: Replay): Promise<Omit<BooksReport, 'transfers' | 'redemptions'>> {
+async function readPosition(context: Context, replay: Replay): Promise<BooksReport> {
   const { accounts, tokens } = context
   const [parties, publications, open] = await Promise.all([
     accounts.accounts(),
@@ -187,7 +184,6 @@ async function publicationBooks({ tokens, records }: Context): Promise<Publicati
 /** Recomputes every balance from the first entry of the journal, and finds the signed order of each transfer. */
 class Replay {
   readonly balances = new Map<AccountId, bigint>()
-  readonly transfers: TransferRow[] = []
   readonly faults: string[] = []
   readonly #accounts: AccountStore
   #count = 0
@@ -202,17 +198,13 @@ class Replay {
     for await (const entry of this.#accounts.journal(this.#last)) this.#take(entry)
   }
 
-  #take({ number, kind, scope, reference, time, postings }: Entry): void {
+  #take(entry: Entry): void {
+    const { number, kind, postings } = entry
     const { balances, faults } = this
     this.#last = number
     if (number !== ++this.#count) faults.push(`entry ${number} where ${this.#count} belongs`)
-    // the entry is what is being checked, so it may name anything
-    const mayBeOrdered = kind === 'transfer' && [scope, reference].every(isDigest)
-    const order = mayBeOrdered ? this.#accounts.transfer(scope, reference) : undefined
-    if (order?.entry === number) {
-      const { payload, payee, amount } = order.signed.statement
-      this.transfers.push({ entry: number, time, auditor: scope, payload, payee: toHex(payee), amount })
-    } else if (kind === 'transfer') faults.push(`entry ${number} pays a vendor without an order`)
+    if (kind === 'transfer' && !orderOf(this.#accounts, entry))
+      faults.push(`entry ${number} pays a vendor without an order`)
     let sum = 0n
     for (const { account, amount, balance } of postings) {
       sum += amount
