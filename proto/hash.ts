@@ -56,6 +56,7 @@ export const domains = {
   lockBatch: 'mupib/1/lock-batch',
   member: 'mupib/1/member',
   orderName: 'mupib/1/order-name',
+  orderAlias: 'mupib/1/order-alias',
   sealedOrders: 'mupib/1/sealed-orders',
 } as const
 

@@ -1,7 +1,7 @@
 // Gives the tokens that a lost store had issued back to their holders, and makes these pay: at once from what the old
 // copy has in the account, and later from what is booked again. Otherwise the same money would buy tokens twice.
-import { randomBytes } from 'node:crypto'
-import { bytesEqual, toHex } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { digestOf } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
 import { type AccountId, lostPriceEvent, lostRefundEvent } from './accounts.ts'
@@ -31,13 +31,13 @@ export async function claimLostTokens(context: Context): Promise<void> {
     if (!shares) continue
     const { hashes, signatures } = await signTokens(context, record.record, shares, key)
     if (bytesEqual(hashes, record.record.hashes))
-      await context.books.run(() => claim(context, { record, shares, signatures }))
+      await context.books.run(() => claim(context, { record, shares, signatures }, key))
   }
 }
 
-function claim(context: Context, issued: Issued): Promise<void> {
+function claim(context: Context, issued: Issued, key: SigningKey): Promise<void> {
   const draft = context.draft()
-  const shares = issued.shares.map(share => restoreOrder(context, draft, issued, share))
+  const shares = issued.shares.map(share => restoreOrder(context, draft, issued, share, aliasOf(issued, share, key)))
   const debts = new Map<AccountId, bigint>()
   for (const { holder, owed } of shares) {
     const debtor = context.accounts.heirOf(toHex(holder))
@@ -48,12 +48,17 @@ function claim(context: Context, issued: Issued): Promise<void> {
   return context.write([...draft.operations, context.tokens.dropUnclaimed(issued.record.record.number)])
 }
 
+/** Returns a second name for an order: the same at every recovery, and one that its holder cannot take beforehand. */
+const aliasOf = ({ record }: Issued, { holder }: HolderShare, key: SigningKey): string =>
+  digestOf('orderAlias', key.secret(), bytesOfHex(record.digest), holder).slice(0, 2 * orderBytes)
+
 /** Stores the order of a share. Returns the share under the order's name, with what is owed for it in minor units. */
 function restoreOrder(
   { tokens }: Context,
   draft: BooksDraft,
   { record: { record } }: Issued,
   share: HolderShare,
+  alias: string,
 ): HolderShare & { readonly owed: bigint } {
   const { number: publication, value } = record
   const account = toHex(share.holder)
@@ -68,7 +73,7 @@ function restoreOrder(
     return { ...share, owed: 0n }
   }
   // it was filled a second time while the key for this publication was missing
-  const order = stands ? randomBytes(orderBytes).toString('hex') : share.order
+  const order = stands ? alias : share.order
   draft.add(
     ...tokens.putOrder({ ...share, order, amount, entry: 0, publication, refusal: undefined, isRenamed: stands }),
   )
