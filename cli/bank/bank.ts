@@ -132,14 +132,19 @@ export class Bank {
     this.#publishUpTo = context.tokens.publishUpTo()
     const books: DecisionBooks<BankSequence> = {
       decided: async (kind, number, kept, operations) => {
-        if (kind === 'return')
-          return this.#returns.refund(context.records.record('return', number)!.record, kept, operations)
+        if (kind === 'return') {
+          const { record } = context.records.record('return', number)!
+          await this.#returns.refund(record, kept, operations)
+          return this.#refunded([record.user])
+        }
         await context.write(operations)
         await this.#expiry.alarm.set()
       },
-      voided: (kind, numbers, refused, operations) => {
+      voided: async (kind, numbers, refused, operations) => {
         if (kind === 'return') return this.#returns.forget(numbers, operations)
-        return this.#issuing.refund(numbers, refused.refusal, operations)
+        const shares = numbers.flatMap(number => context.tokens.publication(number)!.shares)
+        await this.#issuing.refund(numbers, refused.refusal, operations)
+        this.#refunded(shares.map(({ holder }) => holder))
       },
     }
     const { records: store, sequences: turns, log } = context
@@ -216,6 +221,14 @@ export class Bank {
       await this.#channels.settleLost([key])
     })
     return this.account(key)
+  }
+
+  /** A refund may be what tokens or channels of a lost store wait for. The sequence that brought it need not wait. */
+  #refunded(holders: readonly Uint8Array[]): void {
+    const { books } = this.#context
+    books
+      .run(() => this.#channels.settleLost(holders.map(toHex)))
+      .catch(error => books.isClosed || this.#context.stopOn(error))
   }
 
   /** Returns the key of the account for a party's certificate, whether the account is open or not. Throws `conflict`. */

@@ -191,8 +191,10 @@ it('and for both, if an order was filled again before the bank could read its fi
   vi.spyOn(BankStore.prototype, 'unclaimed').mockResolvedValueOnce([])
   await restart(copy)
   await bank.issueFinal({ holder: alice.publicKey, count: 4, order })
-  await restart(copy)
+  await restart(copy.snapshot())
   const renamed = (await bank.ordersOf(alice.publicKey)).find(({ isRenamed }) => isRenamed)!
+  // the new name outlasts another loss
+  await restart(copy)
   expect([(await bank.issueFinal(renamed)).tokens, balance(alice), await faults()]).toEqual([tokens, 2n, []])
 })
 
@@ -305,6 +307,29 @@ it('and is refunded for a return, although the bank cannot find out who had boug
   expect(await faults()).toEqual([expect.stringContaining('is owed 4'), unpaid(1)])
   await open('alice', 0)
   expect([balance(alice), await faults()]).toEqual([4n, [unpaid(1)]])
+})
+
+it('also from what a return brings after the recovery', async () => {
+  await open('alice', 0)
+  await openAccount(bank, net, 'vendor', 'shop')
+  const copy = store.snapshot()
+  await open('alice', 36)
+  await payShop()
+  const { tokens } = await buy(alice, 30)
+  await restart(copy)
+  await bank.deposit(toHex(alice.publicKey), createAmount(6n), 'again')
+  await bank.takeBack(returnWith(net.ledger.network, alice, tokens))
+  expect([await faults(), balance(alice), balance(shop)]).toEqual([[], 0n, 6n])
+})
+
+it('also from the refund for a publication that the ledger refuses after the recovery', async () => {
+  await open('alice', 10)
+  await bank.issue({ holder: alice.publicKey, count: 10 })
+  await restart(store)
+  await store.write([new BankStore(store).putDebt(toHex(alice.publicKey), 4n)], { sync: true })
+  net.ledger.passTo(bank.home.certificate.facts.notAfter + 1)
+  await expect(bank.publish()).rejects.toMatchObject({ code: 'certificate_dead' })
+  expect([await faults(), balance(alice)]).toEqual([[], 6n])
 })
 
 it('also from escrow that comes back only after the recovery', async () => {
