@@ -4,12 +4,13 @@ import { execFileSync } from 'node:child_process'
 import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { rowsOf } from '../testing/storage/database-suite.ts'
 import { runWriter, withTempFolder } from '../testing/storage/temp-folder.ts'
 import { toStored } from './database.ts'
 import { batchMarkerKey, blockKey, metaKey, newestVotesKey, prefixes, rangeOf } from './keys.ts'
 import { checkStore, copyStore, type LevelDatabase, openLevelDatabase } from './level-database.ts'
+import * as files from './leveldb-files.ts'
 import { storeLimits } from './limits.ts'
 
 const genesisHash = new Uint8Array(32)
@@ -111,6 +112,16 @@ describe('opening', () => {
 })
 
 describe('what is lost is noticed', () => {
+  test('but not in a store that another process opens and closes while it is verified', () =>
+    withTempFolder(async folder => {
+      await makeStore(folder, 1)
+      const verifying = vi.spyOn(files, 'verifyStoreFiles').mockImplementationOnce(async () => {
+        await tamper(folder, async () => {})
+        throw new Error('a file is gone')
+      })
+      await expect(open(folder).finally(() => verifying.mockRestore())).rejects.toThrow(withCode('store_locked'))
+    }))
+
   test('a batch missing in the middle', () =>
     withTempFolder(async folder => {
       await makeStore(folder, 5)

@@ -2,7 +2,7 @@
 // use. Writes run one after the other, because LevelDB's threads would reorder them; those that wait meanwhile are
 // joined into one batch.
 import { randomInt } from 'node:crypto'
-import { mkdir, realpath } from 'node:fs/promises'
+import { mkdir, readdir, realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { Level } from 'level'
 import { bytesEqual, Reader, toHex, Writer } from '../../proto/bytes.ts'
@@ -165,9 +165,12 @@ async function openStore(location: string, options: OpenOptions, onClose: () => 
   let opened: FilesReport | undefined
   if (!isNew) {
     await assertUnlocked(location)
+    const before = await dataFiles(location)
     opened = await verifyStoreFiles(location, bytesVerified).catch(async error => {
       // If files change while they are read, another process has opened the store meanwhile.
       await assertUnlocked(location)
+      // It may have closed it again by now.
+      if ((await dataFiles(location)) !== before) throw storeLocked(location)
       throw toStoreError(error, location, 'store_corrupt')
     })
   }
@@ -184,6 +187,10 @@ async function openStore(location: string, options: OpenOptions, onClose: () => 
     return abandon(toStoreError(error, location, 'store_corrupt'), values, level)
   }
 }
+
+/** Names the numbered files of a store. Every opening and every compaction changes them. */
+const dataFiles = async (location: string): Promise<string> =>
+  String((await readdir(location)).filter(name => /\d/.test(name)).sort())
 
 function newLevel(location: string): Bytes {
   return new Level<Uint8Array, Uint8Array>(location, {
