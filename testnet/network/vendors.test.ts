@@ -7,7 +7,7 @@ import { readJson } from '../../cli/shared/files.ts'
 import { readRunFile } from '../../cli/shared/run-file.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { killUnder } from './control.ts'
-import { actorNamed } from './folders.ts'
+import { actorNamed, openNetwork } from './folders.ts'
 import { type RunningNetwork, upNetwork } from './network.ts'
 import { processesUnder } from './process-table.ts'
 import { addVendors } from './vendors.ts'
@@ -47,6 +47,17 @@ test(
     await addVendors(grown, ['music'], [], ignore)
     const { http } = readRunFile(actorNamed(grown, 'music').runFile)!
     expect(readJson(servicesFile, 'bad_config')).toMatchObject({ music: http })
+  },
+  failureLimitMs,
+)
+
+test(
+  'two commands that add vendors at once lose none',
+  async () => {
+    const names = ['books', 'films']
+    await Promise.all(names.map(name => addVendors(network.files, [name], [], ignore)))
+    expect(openNetwork(network.files.dir).vendors.map(({ name }) => name)).toEqual(expect.arrayContaining(names))
+    expect(Object.keys(readJson(network.files.servicesFile, 'bad_config')!)).toEqual(expect.arrayContaining(names))
   },
   failureLimitMs,
 )

@@ -1,5 +1,6 @@
 // Vendors that join a local network after it was made: certified by its authority, with an account, a folder and a process of their own.
 import * as path from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { issue } from '../../cli/authority/authority.ts'
 import { readJson, statOf } from '../../cli/shared/files.ts'
 import { makeWhole } from '../../cli/shared/own-folders.ts'
@@ -7,11 +8,13 @@ import { MupibError } from '../../proto/errors.ts'
 import { openAccounts } from './accounts.ts'
 import { stopActor } from './control.ts'
 import { actorConfig } from './create.ts'
+import { lockFolder } from './folder-lock.ts'
 import {
   type Actor,
   actorNamed,
   editConfig,
   type NetworkFiles,
+  openNetwork,
   withVendor,
   writeJson,
   writeNetworkFile,
@@ -54,7 +57,25 @@ export async function addVendors(
   trusting: readonly string[],
   progress: Progress,
 ): Promise<NetworkFiles> {
-  let grown = network
+  // Another command may be adding its own, and both would write network.json and services.json as they had read them.
+  // A lock cannot be waited for, only tried.
+  const lock = () => lockFolder(path.join(network.dir, '.joining'))
+  let unlock = await lock()
+  while (!unlock) unlock = await pause(100).then(lock)
+  try {
+    return await addInTurn(network.dir, names, trusting, progress)
+  } finally {
+    await unlock()
+  }
+}
+
+async function addInTurn(
+  dir: string,
+  names: readonly string[],
+  trusting: readonly string[],
+  progress: Progress,
+): Promise<NetworkFiles> {
+  let grown = openNetwork(dir)
   for (const name of names) {
     if (grown.vendors.some(vendor => vendor.name === name)) continue
     grown = withVendor(grown, name)
