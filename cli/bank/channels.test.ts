@@ -319,6 +319,22 @@ describe('a channel', () => {
   })
 })
 
+describe('a channel that is paid out', () => {
+  it('is not settled again, although it was listed as due', async () => {
+    const party = await agree()
+    await bank.openChannel(party)
+    await bank.channels.close(party.channel, party.byVendor(1))
+    const files = new ChannelStore(database)
+    const file = files.file(party.channel)!
+    await database.write(files.putFile({ ...file, due: 1 }, file), { sync: true })
+    const closes = (): number => net.ledger.order.filter(({ kind }) => kind === 'channelClose').length
+    const before = closes()
+    await reopen()
+    await expect.poll(() => files.file(party.channel)!.due).toBeUndefined()
+    expect(closes()).toBe(before)
+  })
+})
+
 describe('an opening that the ledger does not take', () => {
   it('costs the client nothing: its money comes back once it can never open, also over a stop', async () => {
     net.ledger.isHolding = true

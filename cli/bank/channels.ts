@@ -18,6 +18,7 @@ import {
 } from '../channel/escrow/book.ts'
 import {
   type ChannelFile,
+  isPaidOut,
   openingRefused,
   type Payout,
   payoutOf,
@@ -286,7 +287,9 @@ export class Channels implements ChannelOwner {
     let file: ChannelFile | undefined
     try {
       file = this.#context.channels.file(channel)!
-      await (file.status ? this.#settle(channel) : this.#open(file))
+      // it may have been paid out since the list of those that are due was read
+      if (isPaidOut(file)) await this.#putOff(file)
+      else await (file.status ? this.#settle(channel) : this.#open(file))
     } catch (error) {
       const code = error instanceof MupibError ? error.code : 'bug'
       if (this.#isStopped) return
@@ -303,7 +306,8 @@ export class Channels implements ChannelOwner {
     return this.#context.books.run(async () => {
       const before = this.#context.channels.file(channel)!
       if (before.due !== due) return
-      const file = { ...before, due: askAgainAt(before, 0, Date.now()) }
+      // earlier versions could leave one that is paid out due for ever
+      const file = { ...before, due: isPaidOut(before) ? undefined : askAgainAt(before, 0, Date.now()) }
       await this.#context.write(this.#context.channels.putFile(file, before))
     })
   }
