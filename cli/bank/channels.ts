@@ -2,6 +2,7 @@
 // channel-rules.ts and ../channel/escrow/rules.ts for the rules.
 import type { LedgerClient } from '../../node/client/types.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
+import { TurnOfEach } from '../../node/turn.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { channelDigest, channelEscrow, encodeTerms, signChannel, verifyChannel } from '../../proto/channel/terms.ts'
@@ -43,6 +44,8 @@ export class Channels implements ChannelOwner {
   readonly #client: LedgerClient
   /** Channels about which the ledger is being asked. */
   readonly #asking = new Set<Digest>()
+  /** An opening counts against its client's share only once it is submitted, so few may be past the check at once. */
+  readonly #openings = new TurnOfEach<AccountId>(32)
   readonly #alarm = new Alarm({
     next: () => this.#nextDue(),
     ring: () => this.#askDue(),
@@ -78,7 +81,11 @@ export class Channels implements ChannelOwner {
    * Repeating the request returns the same answer. Throws `bad_input`, `channel_terms`, `bad_signature`, `too_late`,
    * `no_account`, `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, and the ledger's refusal.
    */
-  async open(request: OpeningRequest): Promise<ChannelShown> {
+  open(request: OpeningRequest): Promise<ChannelShown> {
+    return this.#openings.run(toHex(request.terms.client), () => this.#openInTurn(request))
+  }
+
+  async #openInTurn(request: OpeningRequest): Promise<ChannelShown> {
     const channel = channelDigest(request.terms)
     const isNew = !this.#context.channels.file(channel)
     const file = await this.#context.books.run(() => this.#escrow(channel, request))

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
@@ -66,6 +66,27 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
   const { openChannels } = await bank.books()
   await expect(openAndClose()).rejects.toMatchObject({ code: 'rate_limited' })
   expect((await bank.books()).openChannels).toEqual(openChannels)
+})
+
+it('nor by opening many channels before the first is decided', async () => {
+  // enough for more openings than are submitted at once
+  const net = await createTestNetwork(4, [], {}, { clientBytesPerDay: 500_000 })
+  const bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
+  onTestFinished(() => bank.close().then(() => net.close()))
+  await openAccount(bank, net, 'vendor', 'shop')
+  const [client, vendor] = [userKey('dave'), userKey('shop')]
+  await openAccount(bank, net, 'user', 'dave', 100_000, client)
+  const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
+  net.ledger.isHolding = true
+  const opening = Array.from({ length: 80 }, (_, at) =>
+    bank.openChannel(createTestChannel({ client, vendor, bank: keyOf('bank') }, { ...terms, unit: BigInt(at + 1) })),
+  )
+  const opened = Promise.allSettled(opening)
+  // this waits behind every opening that has got as far as the books
+  await bank.deposit(toHex(client.publicKey), createAmount(1n), 'last')
+  net.ledger.release()
+  await opened
+  expect((await bank.books()).openChannels.count).toBeLessThanOrEqual(32)
 })
 
 it('nobody uses up what an auditor may add to the ledger in a day', async () => {
