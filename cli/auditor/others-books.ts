@@ -67,16 +67,21 @@ async function remoteBooks(output: Output, { settlements, redemptions }: Audit, 
 const fieldsOf = (bank: string, value: unknown): FieldReader =>
   new FieldReader(value, `the statement of ${bank}`, 'malformed')
 
+/** It should be a digest. But a row that fits no order is a difference, and no reason to compare nothing. */
+const referenceOf = (row: FieldReader): string =>
+  /^[ -~]{1,256}$/.exec(row.text('reference'))?.[0] ?? row.fail('reference', 'a short text')
+
 /** Picks transfers and redemptions from the rows of a statement. Throws `malformed`. */
 async function paidIn(rows: Iterable<FieldReader> | AsyncIterable<FieldReader>): Promise<BankBooks> {
   const transfers: BankBooks['transfers'][number][] = []
   const redemptions: BankBooks['redemptions'][number][] = []
   for await (const row of rows)
     if (row.raw('kind') === 'redeem')
-      redemptions.push({ record: row.hex('reference', 32), amount: String(row.amount('amount', limits.amount)) })
+      redemptions.push({ record: referenceOf(row), amount: String(row.amount('amount', limits.amount)) })
     else if (row.raw('kind') === 'transfer') {
       const [, amount] = /^-(\d{1,19})$/.exec(row.text('amount')) ?? row.fail('amount', 'a debit')
-      transfers.push({ payload: row.hex('reference', 32), payee: row.hex('payee', 32), amount: amount! })
+      const payee = row.has('payee') ? row.hex('payee', 32) : 'nobody'
+      transfers.push({ payload: referenceOf(row), payee, amount: amount! })
     }
   return { transfers, redemptions }
 }

@@ -81,6 +81,10 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     ])
   }
   const page = await world.bank.statement(account)
+  const unordered = { ...page[0]!, kind: 'transfer', amount: -1n, reference: 'made up' } as const
+  vi.spyOn(world.bank, 'statement').mockResolvedValueOnce([unordered])
+  const { checks } = await compare({ ...audit, settlements: [] })
+  expect(checks.flatMap(({ faults }) => faults)).toContain('payment made up to nobody: nothing here, 1 there')
   const repeating = vi.spyOn(world.bank, 'statement').mockResolvedValue(page)
   expect((await compare(audit)).unchecked).toMatchObject([{ reason: expect.stringContaining('entry') }])
   repeating.mockRestore()
