@@ -1,5 +1,6 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
+import { checkOf } from '../../../cli/auditor/audit.ts'
 import type { Reconciled } from '../../../cli/auditor/reconcile.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { eventOf } from '../../../cli/wallet/rules.ts'
@@ -96,14 +97,18 @@ async function accountsOf(
 ): Promise<MoneySeen['books']> {
   const dir = auditor === files.auditor.name ? files.dir : actorNamed(files, auditor).folder
   const { output, errors } = await runProgram(['auditor', 'books', '--reconcile', '--dir', dir, '--json'], signal)
-  const { checks, unchecked } = output === '' ? { checks: [], unchecked: [] } : (JSON.parse(output) as Reconciled)
+  if (output === '') throw new MupibError('unreachable', `${auditor} cannot reconcile: ${errors}`)
+  const { checks, unchecked, inFlight } = JSON.parse(output) as Reconciled
   // a revoked till does not answer even its operator
   const [missing] = unchecked.filter(({ check }) => ![...revoked].some(name => check === `what ${name} has delivered`))
-  if (checks.length === 0 || missing)
-    throw new MupibError('unreachable', `${auditor} cannot reconcile: ${missing?.reason ?? errors}`)
-  return checks.map(({ check, expected, found, faults: [fault] }) => {
-    return { name: `${check} (${auditor})`, left: expected, right: found, fault }
-  })
+  if (missing) throw new MupibError('unreachable', `${auditor} cannot reconcile: ${missing.reason}`)
+  // its outbox has said that it is empty, so nobody sends these any more
+  const forgotten = inFlight.transfers.count + inFlight.redemptions.count
+  return [...checks, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
+    ({ check, expected, found, faults: [fault] }) => {
+      return { name: `${check} (${auditor})`, left: expected, right: found, fault }
+    },
+  )
 }
 
 /** Asks banks and auditors for their books. Throws where one of them does not answer. */
