@@ -59,10 +59,7 @@ export interface BankOptions {
   readonly home: BankHome
   /** Asked before tokens are issued. By default everybody with an account and the money gets some. */
   readonly policy?: IssuePolicy
-  /**
-   * Continue from the ledger although the store is an old copy. Tokens that only the lost store held cannot be handed
-   * out again.
-   */
+  /** Continue from the ledger although the store is an old copy. */
   readonly recover?: boolean
   readonly log?: PartyLog
   /** Used instead of the home's store. */
