@@ -9,7 +9,7 @@ import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
 import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
-import { bringTransfers } from '../vendor/lost-transfers.ts'
+import { LostTransfers } from '../vendor/lost-transfers.ts'
 import { backUp, restoreWallet } from '../wallet/operations.ts'
 import { identityOf } from './actor-home.ts'
 import { readAuthorization } from './authorization.ts'
@@ -53,7 +53,7 @@ describe('news of members', () => {
       await news.refresh().finally(() => news.close())
     }
     expect(log.mock.calls.map(([{ code }]) => code)).toEqual(Array(4).fill('malformed'))
-    const bring = () => bringTransfers(home, checks, new AbortController().signal, store, 'bank')
+    const bring = () => new LostTransfers(home, checks, new AbortController().signal, store).bring('bank', 1)
     for (reply of [
       { hasRecovered: false },
       { booksUpTo: 1e300, hasRecovered: false },
