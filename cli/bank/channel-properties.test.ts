@@ -314,6 +314,9 @@ describe('the bank', () => {
     expect(askAgainAt(file, terms.openBy + 1, 7_000)).toBe(67_000)
     const open = { ...file, status: openedChannel(channel, terms) }
     expect(askAgainAt(open, terms.expiry + terms.windowMs, 7_000)).toBe(7_001)
+    const afterOutage = (minutes: number) =>
+      askAgainAt(open, terms.expiry + terms.windowMs + minutes * 60_000, 0) / 60_000
+    expect([1, 10, 1_440].map(afterOutage)).toEqual([1, 5, 60])
   })
 
   it('gives money back only if the opening can never be decided any more (BE3)', () => {

@@ -38,11 +38,14 @@ export function checkOpening(
  */
 export function askAgainAt({ terms, status }: ChannelFile, blockTime: number, now: number): number {
   const deadline = status?.windowEnd ?? terms.openBy
-  return now + (blockTime > 0 && blockTime <= deadline ? deadline - blockTime + 1 : askAgainMs)
+  if (blockTime > 0 && blockTime <= deadline) return now + deadline - blockTime + 1
+  // An outage has moved the deadline (E7), and no answer says by how much. Each attempt is a record, so they thin out.
+  return now + Math.min(Math.max(askAgainMs, Math.floor((blockTime - deadline) / 2)), askAgainMsMax)
 }
 
 /** If somebody else settled the channel, the ledger has told the bank long before this. */
 const askAgainMs = 60_000
+const askAgainMsMax = 3_600_000
 
 /**
  * Returns what a channel of a lost store takes from its client, in minor units. What a settled one gave back may have
