@@ -15,7 +15,7 @@ import type { Identity } from '../shared/identity.ts'
 import { presentedToJson } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
-import { openAccount } from '../testing/bank.ts'
+import { endMember, openAccount } from '../testing/bank.ts'
 import { altered, keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import { verifyFile } from '../verify/verify.ts'
@@ -519,6 +519,19 @@ describe('money', () => {
     await vi.waitFor(() => expect(auditor.outbox.openRedemptions()).toEqual([]), { timeout: 5_000 })
     expect((await riskJson(auditor))[0]).toMatchObject({ paid: 0n, margin: 3n, received: 3n, risk: '-3' })
   })
+})
+
+it('an auditor sends no orders to a bank that was removed, since it would believe no reply', async () => {
+  await started(0n)
+  const auditor = await open({ trust: { w0: 10 } })
+  const user = await world.user(2)
+  await world.buy(auditor, user, user.tokens)
+  endMember(world.net, 'bank')
+  await vi.waitUntil(() => auditor.home.members.hasEnded('bank', 'bank'))
+  await auditor.outbox.settled()
+  const transfer = vi.spyOn(world.bank, 'transfer')
+  await auditor.outbox.settled()
+  expect([transfer.mock.calls, auditor.outbox.openTransfers().length]).toEqual([[], 1])
 })
 
 it('an auditor stores only so many refused payments and empty inquiries of one user in a day', async () => {

@@ -93,14 +93,14 @@ export class Outbox implements Sender {
       open: transfers,
       signal,
       bankOf: ({ transfer }) => transfer!.statement.bank,
-      send: (bank, items, done) => sendParts(this.#payable(items), part => this.#pay(bank, part, done)),
+      send: (bank, items, done) => this.#send(bank, this.#payable(items), part => this.#pay(bank, part, done)),
       onFailure: failed('transfers_failed'),
     })
     this.#redemptions = new Workers({
       open: redemptions,
       signal,
       bankOf: ({ bank }) => bank,
-      send: (bank, items, done) => sendParts(this.#partsOf(items), part => this.#redeem(bank, part, done)),
+      send: (bank, items, done) => this.#send(bank, this.#partsOf(items), part => this.#redeem(bank, part, done)),
       onFailure: failed('redemptions_failed'),
     })
     this.#last = { transfer: this.#transfers.newest, redemption: this.#redemptions.newest }
@@ -204,6 +204,13 @@ export class Outbox implements Sender {
       const payable = part.filter(item => !this.#withoutAccount.has(payeeOf(item)))
       if (payable.length > 0) yield payable
     }
+  }
+
+  /** Sends nothing to a bank that was removed, because none of its replies would be believed. */
+  async #send<T>(bank: string, parts: Iterable<T[]>, send: (part: readonly T[]) => Promise<void>): Promise<void> {
+    if (this.#context.home.members.hasEnded('bank', bank))
+      throw new MupibError('certificate_dead', `${bank} was removed`)
+    await sendParts(parts, send)
   }
 
   /** Orders transfers. */
