@@ -153,13 +153,9 @@ async function submitNew(
 ): Promise<Decision> {
   const head = await client.sequenceHead(record.kind)
   if (head.number > follows)
-    throw new MupibError(
-      'already_running',
-      `another command of the authority has just decided ${record.kind} ${head.number}`,
-      {
-        hint: 'repeat this one',
-      },
-    )
+    throw new MupibError('already_running', `another command has just decided ${record.kind} ${head.number}`, {
+      hint: 'repeat this one',
+    })
   const place = { network: home.network, signer: home.root.facts.fingerprint, number: head.number + 1 }
   const whole: AuthorityRecord = { ...record, ...place, previous: head.digest }
   const kept: KeptRecord = { signed: signRecord(whole, home.key), certificate }

@@ -1,6 +1,5 @@
 // A user's channels: opened at the bank, paid from over a stream to the vendor, closed on the ledger. They are stored
 // in the wallet's folder `channels`, separate from its tokens.
-
 import { createBackoff } from '../../node/p2p/backoff.ts'
 import { abandon } from '../../node/shut-down.ts'
 import { Turn } from '../../node/turn.ts'

@@ -106,7 +106,7 @@ export function writeAtomic(file: string, content: string | Uint8Array, mode = 0
 
 const isTaken = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'EEXIST'
 
-/** Does the same unless the file exists, also if another process has only just written it. Returns whether it did. */
+/** Writes a file like `writeAtomic` unless it exists, even if another process has only just made it. Returns whether it did. */
 export function writeOnce(file: string, content: string, mode?: number): boolean {
   const draft = `${file}.${process.pid}`
   writeAtomic(draft, content, mode)
@@ -144,7 +144,7 @@ export function writeKeyFile(file: string, seed: Uint8Array): void {
   writeAtomic(file, `${JSON.stringify({ algorithm: 'ed25519', seed: toHex(seed), publicKey })}\n`, 0o600)
 }
 
-/** Does the same, but never replaces a key. Throws `bad_input`. Needs no hard links, which memory sticks lack. */
+/** Writes a new key file, and never replaces one. Throws `bad_input`. Needs no hard links, which memory sticks lack. */
 export function createKeyFile(file: string, seed: Uint8Array): void {
   try {
     closeSync(openSync(file, 'wx', 0o600))
