@@ -151,7 +151,7 @@ export class WalletBook {
   /** Removes an order that was refused, or never sent. */
   drop(entry: Withdrawal): Promise<void> {
     this.#open.delete(entry.number)
-    return this.note([], [], this.store.dropOrder(entry))
+    return this.#write(this.store.dropOrder(entry))
   }
 
   /** Applies an event to tokens that belongs to no entry. */
