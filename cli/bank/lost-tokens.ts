@@ -37,7 +37,7 @@ export async function claimLostTokens(context: Context): Promise<void> {
 
 function claim(context: Context, issued: Issued, key: SigningKey): Promise<void> {
   const draft = context.draft()
-  const shares = issued.shares.map(share => restoreOrder(context, draft, issued, share, aliasOf(issued, share, key)))
+  const shares = issued.shares.map(share => restoreOrder(context, draft, issued, share, key))
   const debts = new Map<AccountId, bigint>()
   for (const { holder, owed } of shares) {
     const debtor = context.accounts.heirOf(toHex(holder))
@@ -56,11 +56,11 @@ const aliasOf = ({ record }: Issued, { holder }: HolderShare, key: SigningKey): 
 function restoreOrder(
   { tokens }: Context,
   draft: BooksDraft,
-  { record: { record } }: Issued,
+  issued: Issued,
   share: HolderShare,
-  alias: string,
+  key: SigningKey,
 ): HolderShare & { readonly owed: bigint } {
-  const { number: publication, value } = record
+  const { number: publication, value } = issued.record.record
   const account = toHex(share.holder)
   const amount = value * BigInt(share.count)
   const known = tokens.order(account, share.order)
@@ -73,7 +73,7 @@ function restoreOrder(
     return { ...share, owed: 0n }
   }
   // it was filled a second time while the key for this publication was missing
-  const order = stands ? alias : share.order
+  const order = stands ? aliasOf(issued, share, key) : share.order
   draft.add(
     ...tokens.putOrder({ ...share, order, amount, entry: 0, publication, refusal: undefined, isRenamed: stands }),
   )
