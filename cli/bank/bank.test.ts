@@ -7,6 +7,7 @@ import { createTestNetwork, type TestNetwork } from '../../node/testing/client.t
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
 import { groupDigest, TokenHasher, verifyToken } from '../../proto/token.ts'
+import { OwnRecordStore } from '../shared/own-record-store.ts'
 import { actorPrefixes } from '../shared/store-keys.ts'
 import { openAccount } from '../testing/bank.ts'
 import { altered, keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/homes.ts'
@@ -63,6 +64,13 @@ describe('issuing', () => {
     expect(await bank.publish()).toEqual([1])
     expect(bank.handOut(1).tokens).toHaveLength(2)
     expect(() => bank.handOut(2)).toThrow(expect.objectContaining({ code: 'not_found' }))
+  })
+
+  it('lists its publications although one is dropped meanwhile', async () => {
+    const bank = await (await setUp()).open()
+    await bank.issue({ holder: alice.publicKey, count: 2 })
+    vi.spyOn(OwnRecordStore.prototype, 'numbers').mockResolvedValueOnce([1, 2])
+    expect(await bank.publications()).toMatchObject([{ publication: 1 }])
   })
 
   it('lets orders that come together share publications, each with its own tokens', async () => {

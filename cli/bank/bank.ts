@@ -42,7 +42,14 @@ import { type ReputationEvidence, Reputations } from './reputation.ts'
 import type { Reputation } from './reputation-store.ts'
 import { type Returned, Returns } from './returns.ts'
 import { orderBytes } from './rules.ts'
-import { type BooksReport, reportBooks, type StatementRow, statementOf } from './statements.ts'
+import {
+  type BooksReport,
+  listPublications,
+  type PublicationSummary,
+  reportBooks,
+  type StatementRow,
+  statementOf,
+} from './statements.ts'
 import { type BankRecords, type BankSequence, bankSequences, type Issued, type PaidOrder } from './store.ts'
 import { type TokenKnown, tokenStates } from './token-state.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './transfers.ts'
@@ -64,18 +71,6 @@ export interface BankOptions {
   readonly log?: PartyLog
   /** Used instead of the home's store. */
   readonly database?: Database
-}
-
-/** A publication as listed. */
-export interface PublicationSummary {
-  readonly publication: number
-  readonly tokens: number
-  readonly holders: number
-  readonly state: 'issued' | 'submitted' | 'final'
-  readonly digest: string
-  readonly issuedAt: number
-  readonly payBy: number
-  readonly expiry: number
 }
 
 /** Tokens as handed out, with the proof that their publication is final. */
@@ -425,23 +420,9 @@ export class Bank {
     return reportBooks(this.#context)
   }
 
-  async publications(): Promise<PublicationSummary[]> {
-    const numbers = await this.#context.records.numbers('publication')
+  publications(): Promise<PublicationSummary[]> {
     const { decided } = this.#records.sequence('publication')
-    return numbers.map(number => {
-      const { record, shares } = this.#published(number)
-      const { issuedAt, payBy, expiry, hashes } = record.record
-      return {
-        publication: number,
-        tokens: hashes.length / 32,
-        holders: new Set(shares.map(({ holder }) => toHex(holder))).size,
-        state: number <= decided.number ? 'final' : number <= this.#publishUpTo ? 'submitted' : 'issued',
-        digest: record.digest,
-        issuedAt,
-        payBy,
-        expiry,
-      }
-    })
+    return listPublications(this.#context, { final: decided.number, submitted: this.#publishUpTo })
   }
 
   status(): Record<string, unknown> {

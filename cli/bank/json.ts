@@ -5,10 +5,10 @@ import { proofToJson, type VerdictProof } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { Json } from '../shared/output.ts'
 import { groupToJson } from '../shared/payment.ts'
-import type { AccountWithBalance, Bank, HandedOut, PublicationSummary } from './bank.ts'
+import type { AccountWithBalance, Bank, HandedOut } from './bank.ts'
 import type { Reputation } from './reputation-store.ts'
 import type { Returned } from './returns.ts'
-import type { BooksReport, StatementRow } from './statements.ts'
+import type { BooksReport, PublicationSummary, StatementRow } from './statements.ts'
 
 export interface AccountJson {
   readonly key: string

@@ -1,4 +1,4 @@
-// The bank's reports: an account's statement, and all books checked against the journal.
+// The bank's reports: an account's statement, its publications, and all books checked against the journal.
 import { toHex } from '../../proto/bytes.ts'
 import { channelEscrow } from '../../proto/channel/terms.ts'
 import type { Transfer } from '../../proto/statements.ts'
@@ -214,4 +214,40 @@ class Replay {
     }
     if (sum !== 0n) faults.push(`the postings of entry ${number} (${kind}) sum to ${sum}`)
   }
+}
+
+/** A publication as listed. */
+export interface PublicationSummary {
+  readonly publication: number
+  readonly tokens: number
+  readonly holders: number
+  readonly state: 'issued' | 'submitted' | 'final'
+  readonly digest: string
+  readonly issuedAt: number
+  readonly payBy: number
+  readonly expiry: number
+}
+
+/** Lists all publications, given the numbers up to which they are final and submitted. */
+export async function listPublications(
+  { records, tokens }: Context,
+  upTo: { readonly final: number; readonly submitted: number },
+): Promise<PublicationSummary[]> {
+  const numbers = await records.numbers('publication')
+  // the ledger may have refused some since they were counted
+  return numbers
+    .flatMap(number => tokens.publication(number) ?? [])
+    .map(({ record: { record, digest }, shares }) => {
+      const { number, issuedAt, payBy, expiry, hashes } = record
+      return {
+        publication: number,
+        tokens: hashes.length / 32,
+        holders: new Set(shares.map(({ holder }) => toHex(holder))).size,
+        state: number <= upTo.final ? 'final' : number <= upTo.submitted ? 'submitted' : 'issued',
+        digest,
+        issuedAt,
+        payBy,
+        expiry,
+      }
+    })
 }
