@@ -27,7 +27,8 @@ import { toMupibError } from './errors.ts'
 /** Resolves a path found in a file, relative to that file's folder. */
 export const besideFile = (file: string, path: string): string => (isAbsolute(path) ? path : join(dirname(file), path))
 
-function isMissing(error: unknown): boolean {
+/** Returns whether an error of the operating system says that there is no such file. */
+export function isMissing(error: unknown): boolean {
   return error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR')
 }
 
@@ -56,7 +57,7 @@ export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?
     if (error instanceof MupibError) throw error
     const failure = toMupibError(error)
     if (failure.code !== 'bad_input') throw failure
-    throw new MupibError(code, `no file at ${file}`, hint === undefined ? {} : { hint })
+    throw new MupibError(code, `no file at ${file}`, { cause: error, ...(hint === undefined ? {} : { hint }) })
   }
 }
 

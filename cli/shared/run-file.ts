@@ -1,6 +1,6 @@
 // run.json: information about a running process. It exists from readiness until the graceful stop.
 import { MupibError } from '../../proto/errors.ts'
-import { readJson, removeFile, statOf, writeAtomic } from './files.ts'
+import { isMissing, readJson, removeFile, writeAtomic } from './files.ts'
 
 export interface RunInfo {
   readonly pid: number
@@ -20,10 +20,20 @@ export function isAlive(pid: number): boolean {
   }
 }
 
+/** Returns undefined if there is no file. Its process may write or remove it at any moment, so only the read itself can tell. */
+function contentOf(file: string): Partial<RunInfo> | null | undefined {
+  try {
+    return readJson(file, 'bad_config') as Partial<RunInfo> | null
+  } catch (error) {
+    if (isMissing((error as Error).cause)) return undefined
+    throw error
+  }
+}
+
 /** Reads a run.json; returns undefined if there is none or its process is dead. */
 export function readRunFile(file: string): RunInfo | undefined {
-  if (statOf(file) === undefined) return undefined
-  const value = readJson(file, 'bad_config') as Partial<RunInfo> | null
+  const value = contentOf(file)
+  if (value === undefined) return undefined
   // a signal to 0 or below goes to a whole group of processes
   if (typeof value?.pid !== 'number' || value.pid < 1 || typeof value.http !== 'string')
     throw new MupibError('bad_config', `${file} is not what a running process writes`, { hint: 'remove it' })
@@ -43,9 +53,7 @@ export function writeRunFile(file: string, info: RunInfo): void {
 
 /** Removes the run.json of this process, but not another's. */
 export function removeRunFile(file: string): void {
-  if (statOf(file) === undefined) return
-  const { pid } = readJson(file, 'bad_config') as { pid?: unknown }
-  if (pid === process.pid) removeFile(file)
+  if (contentOf(file)?.pid === process.pid) removeFile(file)
 }
 
 /**
