@@ -213,11 +213,16 @@ function statusText({ state, index, paid, returned, windowEnd, by }: ChannelStat
   return `open; the vendor may claim until ${isoTime(windowEnd)}`
 }
 
+const unopenedText = ({ state }: ClientChannelShown): string =>
+  state === 'draft'
+    ? 'draft: mupib channel open --channel goes on with it'
+    : 'lapsed: too late to open it; any money that the bank took for it comes back'
+
 const channelText = (shown: ClientChannelShown, reputations?: string): string =>
   pairs([
     ['channel', shown.channel],
     ['vendor', shown.vendor],
-    ['state', shown.status ? statusText(shown.status) : 'draft: mupib channel open --channel goes on with it'],
+    ['state', shown.status ? statusText(shown.status) : unopenedText(shown)],
     ['payments', `${shown.made} of ${shown.paymentsMax}, ${shown.unit} each (${shown.suite} locks)`],
     ['spent', `${shown.unit * BigInt(shown.made)} of ${shown.unit * BigInt(shown.paymentsMax)} in escrow`],
     ['ends', isoTime(shown.expiry)],

@@ -1,4 +1,6 @@
 // Sizes, counts and times of the stream between a client and a vendor. Local settings on which the two may differ.
+import type { ChannelTerms } from '../../proto/channel/terms.ts'
+import type { Genesis } from '../../proto/genesis.ts'
 
 const KiB = 1024
 
@@ -54,6 +56,10 @@ interface Ending {
 /** Returns whether it is time for both sides to end a channel. */
 export const isExpired = ({ terms, expiryMarginMs }: Ending, now: number): boolean =>
   now >= terms.expiry - expiryMarginMs
+
+/** Returns whether it is too late for the ledger to open a channel, even if its clock is behind. */
+export const hasLapsed = ({ openBy }: ChannelTerms, { timing }: Genesis): boolean =>
+  Date.now() > openBy + timing.driftMs
 
 /** Returns how much of a dispute window one step of an answer may take, in milliseconds: a tenth, within limits. */
 export const windowPartMs = (windowMs: number, { min, max }: { readonly min: number; readonly max: number }): number =>

@@ -103,9 +103,14 @@ export class ChannelLedger {
     return { name: this.#home.members.bankOf(bank)?.name ?? this.#bank.name, role: 'bank' }
   }
 
-  /** Returns the relays for a channel, its bank first. */
+  /** Returns the relays for a channel: its bank, and the auditors that have not been removed. */
   relaysOf(terms: ChannelTerms): readonly Relay[] {
-    return [this.bankOf(terms), ...this.#auditors]
+    return [this.bankOf(terms), ...this.#auditors.filter(auditor => !this.hasEnded(auditor))]
+  }
+
+  /** Returns whether the authority has removed a relay. None of its replies would be believed. */
+  hasEnded({ role, name }: Relay): boolean {
+    return this.#home.members.hasEnded(role, name)
   }
 
   #call<T>(relay: Relay, method: Method, path: string, body?: unknown, signal = this.#ending): Promise<T> {

@@ -21,7 +21,7 @@ import { passingCodes } from '../shared/parts.ts'
 import { Counterparties, type OfferedChannels } from '../wallet/counterparties.ts'
 import type { WalletHome } from '../wallet/wallet.ts'
 import { draftChannel, type VendorPlace, vendorPlace } from './client.ts'
-import { channelLimits } from './limits.ts'
+import { channelLimits, hasLapsed } from './limits.ts'
 import { answerText, ChannelLedger, type Reputation } from './relays.ts'
 import { type CertifiedStatus, type ChannelStore, openChannelStore, type StoredChannel } from './store.ts'
 
@@ -43,8 +43,8 @@ export interface OpeningOptions {
 export interface ClientChannelShown {
   readonly channel: Digest
   readonly vendor: string
-  /** `draft` until the ledger has opened it. */
-  readonly state: ChannelStatus['state'] | 'draft'
+  /** `draft` until the wallet has heard that the ledger opened it, and `lapsed` once it is too late to open it. */
+  readonly state: ChannelStatus['state'] | 'draft' | 'lapsed'
   readonly suite: LockSuiteName
   readonly unit: bigint
   readonly paymentsMax: number
@@ -90,7 +90,7 @@ export class WalletChannels {
     this.#ending = ending
     this.home = home
     this.store = store
-    const auditors = home.members.all('auditor').flatMap(({ name, hasEnded }) => (hasEnded ? [] : [name]))
+    const auditors = home.members.all('auditor').map(({ name }) => name)
     this.ledger = new ChannelLedger(home, home.own.bank, auditors, ending, news)
     this.#parties = new Counterparties(home, news, ending)
   }
@@ -294,7 +294,7 @@ export class WalletChannels {
     const { suite, unit, paymentsMax, expiry, windowMs } = terms
     const status = this.store.certified(channel)?.status
     const made = (await this.store.lastPayment(channel))?.index ?? 0
-    const state = status?.state ?? 'draft'
+    const state = status?.state ?? (hasLapsed(terms, this.home.genesis) ? 'lapsed' : 'draft')
     return { channel, vendor: place.name, state, suite, unit, paymentsMax, made, expiry, windowMs, status }
   }
 

@@ -36,7 +36,7 @@ import { openWalletHome } from '../wallet/home.ts'
 import { draftChannel } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { ChannelConnection } from './connection.ts'
-import { channelWork } from './limits.ts'
+import { channelLimits, channelWork } from './limits.ts'
 import { closeChannel, openChannel, payChannel, showChannel, showChannels } from './operations.ts'
 import type { PayOptions } from './paying.ts'
 import { ChannelLedger } from './relays.ts'
@@ -370,6 +370,15 @@ describe('a channel of a wallet', () => {
     expect(await closeChannel(pair.whose, undefined, { alone: false, wait: false })).toMatchObject({ channel: other })
     await openChannel(pair.whose, { channel })
     expect(await pair.pay(1)).toMatchObject({ channel, served: 1 })
+  })
+
+  it('is shown as lapsed once it is too late to open its draft', async () => {
+    const pair = await Pair.start()
+    vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))
+    await expect(pair.open()).rejects.toThrow('is not its signature')
+    expect(await showChannels(pair.whose)).toMatchObject([{ state: 'draft' }])
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 2 * channelLimits.openWithinMs)
+    expect(await showChannels(pair.whose)).toMatchObject([{ state: 'lapsed' }])
   })
 
   it('stays a draft that can be opened after a close that reached nobody', async () => {
