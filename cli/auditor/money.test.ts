@@ -380,7 +380,7 @@ describe('money', () => {
     await world.buy(auditor, user, user.tokens)
     vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('refused', 'x'.repeat(300_000)))
     await auditor.flush()
-    expect(auditor.outbox.status()).toMatchObject({ redemptions: { lastFailure: 'too_large' } })
+    expect(auditor.outbox.status()).toMatchObject({ redemptions: { lastFailure: 'unreachable' } })
   })
 
   it('is ordered again only once from a bank that claims a loss in every reply, and confirms nothing', async () => {

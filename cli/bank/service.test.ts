@@ -164,7 +164,7 @@ describe('withdrawals', () => {
     )
     const http = await trusting.listen({ port: 0, host: '127.0.0.1' })
     writeFileSync(home.servicesFile, JSON.stringify({ auditor: http }))
-    await expect(served.withdraw(user, 1)).rejects.toMatchObject({ code: 'too_large' })
+    await expect(served.withdraw(user, 1)).rejects.toThrow(/cannot be believed.*answers more than/)
     blockSize = new Error('a bug of the auditor, not of the bank')
     await expect(served.withdraw(user, 1)).rejects.toMatchObject({ code: 'unreachable' })
     blockSize = 2

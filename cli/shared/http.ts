@@ -182,8 +182,21 @@ export function call<T>(
 }
 
 /**
+ * Throws `unreachable` for a reply that is not proved to be the service's, with what is wrong as `fault`. Anybody on the way
+ * can send one and pass the request on, so its code must not be taken for a refusal.
+ */
+function unproved({ name }: Peer, error: unknown): never {
+  if (!(error instanceof MupibError) || ['unreachable', 'timeout', 'stopped'].includes(error.code)) throw error
+  throw new MupibError('unreachable', `a reply for ${name} cannot be believed: ${error.message}`, {
+    fault: error.code,
+    ...(error.hint === undefined ? {} : { hint: error.hint }),
+    cause: error,
+  })
+}
+
+/**
  * Makes a signed request and checks that the service signed its reply, refusals included. Throws the service's error,
- * `unreachable`, `timeout`, and `bad_signature` or `bad_certificate` if the reply is not from that service.
+ * or else `unreachable`, `timeout` or `stopped`, after which the request may or may not have had its effect.
  */
 export function signedCall<T>(
   { identity, checks, news, ...limits }: CallerIdentity,
@@ -194,7 +207,7 @@ export function signedCall<T>(
 ): Promise<T> {
   const url = new URL(path, peer.base)
   const bytes = bodyOf(body)
-  const ask = async (left: CallLimits, service?: Certificate): Promise<HttpReply> => {
+  const provedReply = async (left: CallLimits, service?: Certificate): Promise<HttpReply> => {
     const { headers, signed } = signRequest(identity, peer, { method, path, body: bytes ?? noBody }, { service })
     const reply = await send(url, method, headers, bytes, left, peer.name)
     if (!isSigned(reply.headers))
@@ -202,15 +215,11 @@ export function signedCall<T>(
         hint: `does ${peer.name} answer at ${peer.base}?`,
       })
     const verified = (): Certificate => verifyReply(checks, peer, signed, reply, Date.now())
-    try {
-      checks.heard(news ? await news.read(verified, peer) : verified())
-    } catch (error) {
-      if (!(error instanceof MupibError) || !['certificate_dead', 'not_admitted'].includes(error.code)) throw error
-      // anybody can send such a certificate, so this must not pass for the service's word on the caller's
-      throw new MupibError(error.code, error.message, { ...error.fields, field: 'reply' })
-    }
+    checks.heard(news ? await news.read(verified, peer) : verified())
     return reply
   }
+  const ask = (left: CallLimits, service?: Certificate) =>
+    provedReply(left, service).catch(error => unproved(peer, error))
   return patiently(limits, async left => {
     const endsAt = performance.now() + left.limitMs
     const service = checks.lastOf(peer.role, peer.name, Date.now())

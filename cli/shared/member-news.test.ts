@@ -164,7 +164,7 @@ describe('news of members', () => {
     const server = createServer({ identity, checks: new CertificateChecks(identity.roots) })
     server.get('/payments/newest', { config: { access: ['user'] } }, () => ({}))
     await world.serve('auditor', server)
-    expect((await wallet.recover(true)).problem).toMatchObject({ code: 'not_admitted' })
+    expect((await wallet.recover(true)).problem).toMatchObject({ fields: { fault: 'not_admitted' } })
     admit(world.net, identity.certificate)
     await vi.waitUntil(() => world.bank.home.members.certificate(identity.certificate.facts.fingerprint))
     expect((await wallet.recover(true)).problem).toBeUndefined()

@@ -181,7 +181,8 @@ describe('a signed request', () => {
     onTestFinished(() => thief.close())
     thief.post('/deposits', { config: { access: ['bank'] } }, () => ({}))
     const elsewhere = await thief.listen({ host: '127.0.0.1', port: 0 })
-    expect(await code(ownService(bank, elsewhere)('POST', '/deposits', {}))).toBe('bad_signature')
+    const deposit = ownService(bank, elsewhere)('POST', '/deposits', {})
+    await expect(deposit).rejects.toMatchObject({ code: 'unreachable', fields: { fault: 'bad_signature' } })
   })
 })
 

@@ -499,7 +499,7 @@ describe('a payment that nobody answers', () => {
     const offer = { name: 'baker', certificate: certificateToText(certificate), bank: 'bank', auditors: ['auditor'] }
     server.get('/offer', { config: { access: 'anyone' } }, async () => offer)
     await world.serve('baker', server)
-    await expect(wallet.pay(newspaper('baker'))).rejects.toMatchObject({ code: 'wrong_role' })
+    await expect(wallet.pay(newspaper('baker'))).rejects.toMatchObject({ fields: { fault: 'wrong_role' } })
     expect(counts(wallet)).toEqual([2, 0, 0])
   })
 
@@ -536,7 +536,9 @@ describe('a payment that nobody answers', () => {
     await wallet.withdraw(2)
     await world.till('kiosk')
     const address = world.urlOf('kiosk')
-    await expect(wallet.pay(newspaper(`baker@${address}`))).rejects.toMatchObject({ code: 'bad_signature' })
+    await expect(wallet.pay(newspaper(`baker@${address}`))).rejects.toMatchObject({
+      fields: { fault: 'bad_signature' },
+    })
     expect((await wallet.pay(newspaper(`kiosk@${address}`))).entry.state).toBe('delivered')
   })
 

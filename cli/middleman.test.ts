@@ -1,0 +1,101 @@
+// Somebody without a key stands between a caller and a service, answers for the service, and lets the request through
+// all the same. No such answer may count as a refusal.
+import { once } from 'node:events'
+import * as http from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { issueCertificate } from '../proto/issuing.ts'
+import { keyOf } from '../proto/testing/fixtures.ts'
+import { openChannel, showChannels } from './channel/operations.ts'
+import { certificateToText } from './shared/identity.ts'
+import { openAccount, revoke } from './testing/bank.ts'
+import { PartyWorld, writePartyHome } from './testing/party-world.ts'
+
+let world: PartyWorld
+beforeEach(async () => {
+  world = await PartyWorld.start()
+})
+afterEach(() => world.close())
+
+type Forge = (response: http.ServerResponse, request: http.IncomingMessage) => void
+
+/** Forges the answer to the first POST of a path. Returns a function that delivers that request. */
+async function standBefore(name: string, path: string, forge: Forge): Promise<() => Promise<unknown>> {
+  const service = world.urlOf(name)
+  let held: (() => Promise<http.IncomingMessage>) | undefined
+  const server = http.createServer(async (request, response) => {
+    const { method, url, headers } = request
+    const body = Buffer.concat(await request.toArray())
+    const deliver = async (): Promise<http.IncomingMessage> =>
+      (await once(http.request(`${service}${url}`, { method, headers, agent: false }).end(body), 'response'))[0]
+    if (!held && method === 'POST' && url!.startsWith(path)) {
+      held = deliver
+      return forge(response, request)
+    }
+    // long polls are cut off in the end
+    await deliver().then(
+      reply => reply.on('error', () => response.destroy()).pipe(response.writeHead(reply.statusCode!, reply.headers)),
+      () => response.destroy(),
+    )
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  world.onClose(async () => server.close().closeAllConnections())
+  world.address(name, `http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+  return async () => (await held!()).toArray()
+}
+
+const showing = (response: http.ServerResponse, certificate: string): void =>
+  void response.writeHead(502, { 'mupib-certificate': certificate, 'mupib-signature': '0'.repeat(128) }).end()
+
+it('a till does not refuse a sale because of a revoked certificate in a reply', async () => {
+  await world.auditor(100)
+  const [root] = (await openAccount(world.bank, world.net, 'vendor', 'kiosk')).roots
+  const { notBefore, notAfter } = root!.facts
+  const whose = { name: 'auditor', role: 'auditor', publicKey: keyOf('former').publicKey, replacedKeys: [] } as const
+  const former = await issueCertificate({ issuer: root!, issuerKey: keyOf('authority'), ...whose, notBefore, notAfter })
+  revoke(world.net, former.facts.fingerprint)
+  await standBefore('auditor', '/payments', response => showing(response, certificateToText(former)))
+  const { till } = await world.till('kiosk')
+  await vi.waitUntil(() => till.home.members.isDead(former.facts.fingerprint), 10_000)
+  const wallet = await world.wallet('alice', 100)
+  await wallet.withdraw(50)
+  const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'tea', price: 50n })
+  expect(entry.state).toBe('delivered')
+})
+
+it('a wallet keeps the draft of a channel, and says how to go on', async () => {
+  await openAccount(world.bank, world.net, 'user', 'alice', 1_000)
+  await openAccount(world.bank, world.net, 'vendor', 'kiosk')
+  const whose = { dir: await writePartyHome(world.net, 'user', 'alice', { auditor: 'auditor' }), user: undefined }
+  await world.till('kiosk', { channels: { unit: '2', windowMs: 1_000 } })
+  const deliver = await standBefore('bank', '/channels', (response, { headers }) =>
+    showing(response, String(headers['mupib-certificate'])),
+  )
+  const opening = openChannel(whose, { vendor: 'kiosk', payments: 100, suite: 'schnorr', expiresInMs: 3_600_000 })
+  await expect(opening).rejects.toMatchObject({
+    code: 'unreachable',
+    fields: { fault: 'wrong_role' },
+    hint: expect.stringContaining('mupib channel open --channel'),
+  })
+  await deliver()
+  expect(await showChannels(whose)).toMatchObject([{ state: 'open' }])
+})
+
+it.each<[string, Forge]>([
+  ['a certificate that is too long', response => showing(response, 'A'.repeat(12_000))],
+  [
+    'too many pieces',
+    response => {
+      for (let piece = 0; piece < 1_000; piece++) response.write('x')
+      response.end()
+    },
+  ],
+])('a wallet keeps its order after a reply with %s', async (_, forge) => {
+  await world.auditor(100)
+  const deliver = await standBefore('bank', '/withdrawals', forge)
+  const wallet = await world.wallet('alice', 100)
+  await expect(wallet.withdraw(50)).rejects.toMatchObject({ code: 'unreachable', fields: { fault: 'too_large' } })
+  await deliver()
+  await wallet.recover()
+  expect([world.moneyOf(wallet), wallet.balance().tokens]).toEqual([50n, 50])
+})
