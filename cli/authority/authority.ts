@@ -1,8 +1,8 @@
 // The authority: issues certificates, admits, renews and ends banks and auditors, revokes. Whatever everybody must
 // know goes through the ledger; a certificate by itself is only a file.
 
-import { mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { makeFolder } from '../../node/storage/folders.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -289,7 +289,7 @@ export async function issue(
     notAfter: now + days * dayMs,
   })
   // the key comes first: once it is registered, it has replaced the earlier ones
-  mkdirSync(out, { recursive: true, mode: 0o700 })
+  makeFolder(out)
   if (publicKey === undefined) createKeyFile(keyFile, seed)
   keepIssued(home, certificate)
   // a revocation that has begun meanwhile may have missed this certificate

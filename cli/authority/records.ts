@@ -1,8 +1,9 @@
 // The authority's records on disk. A record is written before it is submitted, so that after a crash the same bytes
 // are sent again; a different record with the same number would be evidence against the authority. At most one of
 // each kind waits. Decided ones are kept as a register.
-import { mkdirSync, readdirSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { makeFolder } from '../../node/storage/folders.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -86,7 +87,7 @@ export function dropPending(home: AuthorityHome, { signed: { record, digest } }:
 export function keepDecided(home: AuthorityHome, record: KeptRecord, proof: string): string {
   const { kind, number } = record.signed.record
   const base = join(decidedFolder(home), `${kind}-${number}`)
-  mkdirSync(decidedFolder(home), { recursive: true, mode: 0o700 })
+  makeFolder(decidedFolder(home))
   writeAtomic(`${base}.proof.json`, proof)
   writeAtomic(`${base}.json`, content(record))
   dropPending(home, record)

@@ -1,8 +1,9 @@
 // The certificates that this authority issued. A name of a user or a vendor belongs to one person for good. The
 // certificate for a new key says which keys it replaces, so that auditors carry on the person's trust, and banks the
 // person's money.
-import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { makeFolder } from '../../node/storage/folders.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -91,7 +92,7 @@ export const issuedFor = (home: AuthorityHome, role: Role, name: string, key: Ui
 export function keepIssued(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate): void {
   const { role, name, facts, replacedKeys } = certificate
   const [folder, ownersFile] = [folderOf(home, role, name), ownerFile(home, facts.publicKey)]
-  for (const each of [folder, dirname(ownersFile)]) mkdirSync(each, { recursive: true, mode: 0o700 })
+  for (const each of [folder, dirname(ownersFile)]) makeFolder(each)
   if (!writeOnce(ownersFile, `${role} ${name}\n`)) checkIs(readFileSync(ownersFile, 'utf8').trim(), role, name)
   const file = join(folder, `${facts.fingerprint.slice(0, 16)}.pem`)
   writeAtomic(file, certificateToPem(certificate))

@@ -1,10 +1,12 @@
 // Pays in a channel at some rate, for a time or a number of payments, as `channel pay` does.
 
 import { constants, open } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 import { deadline } from '../../node/deadline.ts'
 import { abandon } from '../../node/shut-down.ts'
+import { syncPath } from '../../node/storage/folders.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -290,6 +292,7 @@ async function openUnits(
   const file = await open(out, constants.O_RDWR | constants.O_CREAT)
   if (isatty(file.fd)) return abandon(unfit(noFile), file)
   const isOnDisk = (await file.stat()).isFile()
+  if (!found) syncPath(dirname(out))
   const write = async (units: readonly Unit[]): Promise<void> => {
     for (const { index, content } of units) {
       const position = (index - 1) * chunkBytes

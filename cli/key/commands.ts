@@ -1,8 +1,8 @@
 // `key create`: creates the key of a member of a new network; only the public part is handed over.
 
-import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { Option } from 'commander'
+import { makeFolder } from '../../node/storage/folders.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
@@ -43,7 +43,7 @@ function createKey(name: string, options: KeyOptions): Record<string, string> {
   const seed = randomSeed()
   const key = signingKeyFromSeed(seed)
   const member = { name, role, host, tokenValue, publicKey: key.publicKey }
-  mkdirSync(out, { recursive: true, mode: 0o700 })
+  makeFolder(out)
   createKeyFile(keyFile, seed)
   const memberFile = join(out, 'member.json')
   writeAtomic(memberFile, memberToText(member, key))

@@ -17,6 +17,7 @@ import {
 } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import { dirname, isAbsolute, join } from 'node:path'
+import { syncPath } from '../../node/storage/folders.ts'
 import { fromHex, toHex } from '../../proto/bytes.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { publicKeyBytes, signingKeyFromSeed } from '../../proto/keys.ts'
@@ -121,16 +122,6 @@ export function writeOnce(file: string, content: string, mode?: number): boolean
     throw toMupibError(error)
   } finally {
     removeFile(draft)
-  }
-}
-
-/** Puts a file's content, or the names in a folder, on disk. */
-export function syncPath(path: string): void {
-  const handle = openSync(path, 'r')
-  try {
-    fsyncSync(handle)
-  } finally {
-    closeSync(handle)
   }
 }
 

@@ -2,7 +2,7 @@
 // killed, its folder remains, perhaps with keys in it, until another process creates one there.
 import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { syncPath } from './files.ts'
+import { syncPath } from '../../node/storage/folders.ts'
 import { isAlive } from './run-file.ts'
 
 /** Removes folders named `path` and a process id if that process no longer runs. */

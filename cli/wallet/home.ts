@@ -1,7 +1,8 @@
 // A wallet's folder, and its config.json: {"bank", "auditor"} in addition to what all parties have.
-import { mkdirSync } from 'node:fs'
+
 import { dirname, join, relative, resolve } from 'node:path'
 import { readGenesis, readIdentity } from '../../node/config.ts'
+import { makeFolder } from '../../node/storage/folders.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -47,7 +48,7 @@ export function checkVacant(folder: string): void {
 
 /** Writes a wallet's folder, which `checkVacant` has passed. */
 export function writeHome({ folder, genesisFile, seed, certificate, settings }: NewHome): void {
-  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  makeFolder(folder)
   const genesis = relative(resolve(folder), resolve(genesisFile))
   const files = { genesis, key: 'key.json', certificate: 'certificate.pem', store: 'store' }
   const services = join(dirname(genesis), 'services.json')

@@ -2,7 +2,7 @@
 // use. Writes run one after the other, because LevelDB's threads would reorder them; those that wait meanwhile are
 // joined into one batch.
 import { randomInt } from 'node:crypto'
-import { mkdir, readdir, realpath } from 'node:fs/promises'
+import { readdir, realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { Level } from 'level'
 import { bytesEqual, Reader, toHex, Writer } from '../../proto/bytes.ts'
@@ -22,6 +22,7 @@ import {
   wholeRange,
 } from './database.ts'
 import { CorruptionError, storeLocked, toStoreError } from './errors.ts'
+import { makeFolder } from './folders.ts'
 import { type KeyRange, metaKey, prefixes } from './keys.ts'
 import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-files.ts'
 import { storeLimits } from './limits.ts'
@@ -87,8 +88,7 @@ export async function openLevelDatabase(location: string, options: OpenOptions):
     if (state !== 'store' && options.createIfMissing === false) {
       throw new MupibError('store_missing', `there is no store in ${location}`, { location })
     }
-    // stores hold tokens, accounts and payments, so only their owner may read them, or the folders created for them
-    if (state === 'missing') await mkdir(location, { recursive: true, mode: 0o700 })
+    if (state === 'missing') makeFolder(location)
   } catch (error) {
     throw toStoreError(error, location, 'store_write_failed')
   }

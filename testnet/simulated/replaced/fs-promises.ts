@@ -12,7 +12,6 @@ const promised =
 export const readdir = promised(fs.readdirSync)
 export const stat = promised(fs.statSync)
 export const readFile = promised(fs.readFileSync)
-export const mkdir = promised(fs.mkdirSync)
 export const realpath = promised(fs.realpathSync)
 
 export async function open(file: string) {
