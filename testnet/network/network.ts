@@ -123,6 +123,7 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
   checkSameOptions(network, options)
   // its runner was killed: what other commands had started for it is still there
   if (fs.existsSync(attachedFile(network))) await stopNetwork(network)
+  fs.rmSync(attachedFile(network), { force: true })
   const processes = listProcesses()
   const running = network.actors.filter(actor => processesOf(actor, processes).length > 0)
   if (running.length > 0)

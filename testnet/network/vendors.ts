@@ -48,7 +48,7 @@ export function acceptAuditor({ configFile }: Actor, auditor: string): void {
 }
 
 /**
- * The network with these vendors as well, each running. One that an interrupted run left half made is made anew, one that does not run is started.
+ * The network with these vendors as well, each running. One that is listed and does not run is started.
  * Throws `name_taken`, and what making and starting them throws.
  */
 export async function addVendors(
