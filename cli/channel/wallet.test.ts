@@ -372,6 +372,17 @@ describe('a channel of a wallet', () => {
     expect(await pair.pay(1)).toMatchObject({ channel, served: 1 })
   })
 
+  it('can be opened once the port that its till found taken is free', async () => {
+    const pair = await Pair.start()
+    vi.spyOn(p2p, 'createHost').mockImplementationOnce(async options => {
+      const host = await p2p.createHost(options)
+      return Object.assign(host, { start: () => Promise.reject(new MupibError('port_taken', 'taken')) })
+    })
+    await expect(pair.open()).rejects.toMatchObject({ code: 'port_taken' })
+    await pair.open()
+    expect(await pair.pay(1)).toMatchObject({ served: 1 })
+  })
+
   it('is shown as lapsed once it is too late to open its draft', async () => {
     const pair = await Pair.start()
     vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))
