@@ -1,6 +1,7 @@
 // The commands `auditor trust` and `auditor risk`: how far users are trusted, and what that costs.
-import { writeFileSync } from 'node:fs'
+
 import { MupibError } from '../../proto/errors.ts'
+import { writeAtomic } from '../shared/files.ts'
 import { type Column, type Json, pairs, short, table, toJson } from '../shared/output.ts'
 import { newFile } from '../shared/output-paths.ts'
 import type { Command } from '../shared/program.ts'
@@ -80,7 +81,7 @@ export function addTrust(auditor: Command): void {
       await withAuditor(output, async operations => {
         if (user === undefined) return output.result(await operations.trust(), trustTable)
         const trust = await operations.trustOf(user)
-        if (options.out !== undefined) writeFileSync(options.out, `${toJson(await operations.trustFile(user), 2)}\n`)
+        if (options.out !== undefined) writeAtomic(options.out, `${toJson(await operations.trustFile(user), 2)}\n`)
         const shown = options.explain ? trust : withoutProofs(trust)
         output.result(shown, options.explain ? historyText : trustPairs)
       })

@@ -1,7 +1,9 @@
 // The authority: issues certificates, admits, renews and ends banks and auditors, revokes. Whatever everybody must
 // know goes through the ledger; a certificate by itself is only a file.
 
+import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { readIdentity } from '../../node/config.ts'
 import { makeFolder } from '../../node/storage/folders.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -243,6 +245,12 @@ export interface IssueOptions {
   readonly days: number
 }
 
+/** Returns the key of a folder in which an interrupted `issue` has left nothing else. It may have replaced the earlier ones already. */
+function keyLeftIn(folder: string): Uint8Array | undefined {
+  const names = statOf(folder) ? readdirSync(folder).filter(name => !name.endsWith('.tmp')) : []
+  return names.join() === 'key.json' ? readIdentity(join(folder, 'key.json')).key.publicKey : undefined
+}
+
 /**
  * Issues a certificate into a folder, with a new key beside it unless a public key is given. Writes nothing to the
  * ledger.
@@ -269,11 +277,12 @@ export async function issue(
     })
   const keyFile = join(out, 'key.json')
   const certificateFile = join(out, 'certificate.pem')
-  for (const file of publicKey === undefined ? [keyFile, certificateFile] : [certificateFile])
+  const given = publicKey === undefined ? keyLeftIn(out) : parsePublicKey(publicKey, '--public-key')
+  for (const file of given ? [certificateFile] : [keyFile, certificateFile])
     if (statOf(file))
       throw new MupibError('usage', `${file} is there already`, { hint: 'name another folder with --out' })
   const seed = randomSeed()
-  const key = publicKey === undefined ? signingKeyFromSeed(seed).publicKey : parsePublicKey(publicKey, '--public-key')
+  const key = given ?? signingKeyFromSeed(seed).publicKey
   const now = Date.now()
   checkOwner(home, role, name, key)
   checkUnrevoked(home, role, name, key)
@@ -290,7 +299,7 @@ export async function issue(
   })
   // the key comes first: once it is registered, it has replaced the earlier ones
   makeFolder(out)
-  if (publicKey === undefined) createKeyFile(keyFile, seed)
+  if (!given) createKeyFile(keyFile, seed)
   keepIssued(home, certificate)
   // a revocation that has begun meanwhile may have missed this certificate
   checkUnrevoked(home, role, name, key)

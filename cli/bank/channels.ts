@@ -49,7 +49,7 @@ export class Channels implements ChannelOwner {
   readonly #alarm = new Alarm({
     next: () => this.#nextDue(),
     ring: () => this.#askDue(),
-    onFailure: error => this.#context.log({ kind: 'channels_unasked', reason: String(error) }),
+    onFailure: error => this.#context.stopOn(error),
   })
   #isRecovered = false
   #isStopped = false
@@ -304,7 +304,7 @@ export class Channels implements ChannelOwner {
       if (file) await this.#putOff(file).catch(() => {})
     } finally {
       this.#asking.delete(channel)
-      if (!this.#isStopped) await this.#alarm.set().catch(() => {})
+      if (!this.#isStopped) await this.#alarm.set().catch(error => this.#isStopped || this.#context.stopOn(error))
     }
   }
 

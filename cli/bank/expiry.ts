@@ -8,8 +8,7 @@ export class Expiry {
   readonly alarm = new Alarm({
     next: () => this.#nextDue(),
     ring: () => this.expireDue(Date.now()),
-    // a failed write stops the bank by itself
-    onFailure: error => this.#context.log({ kind: 'expiry_failed', reason: String(error) }),
+    onFailure: error => this.#context.stopOn(error),
   })
   readonly #context: Context
 

@@ -15,9 +15,8 @@ import {
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type ChannelStatus, channelStage } from '../../proto/verdict.ts'
-import { toMupibError } from '../shared/errors.ts'
+import { isOutcomeUnknown, toMupibError } from '../shared/errors.ts'
 import { MemberNews } from '../shared/member-news.ts'
-import { passingCodes } from '../shared/parts.ts'
 import { Counterparties, type OfferedChannels } from '../wallet/counterparties.ts'
 import type { WalletHome } from '../wallet/wallet.ts'
 import { draftChannel, type VendorPlace, vendorPlace } from './client.ts'
@@ -141,7 +140,7 @@ export class WalletChannels {
       const { code, message, hint, fields } = toMupibError(error)
       // once the ledger has opened it, an error is only the vendor's word
       if (neverOpened.includes(code) && !this.store.certified(channel)) await this.store.drop(channel)
-      if (!passingCodes.includes(code)) throw error
+      if (code !== 'rate_limited' && !isOutcomeUnknown(code)) throw error
       // the same command again would open a second channel
       const what = code === 'stopped' ? 'the opening was interrupted' : message
       throw new MupibError(code, `${what}, and the bank may hold the money`, {

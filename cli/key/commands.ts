@@ -44,9 +44,8 @@ function createKey(name: string, options: KeyOptions): Record<string, string> {
   const key = signingKeyFromSeed(seed)
   const member = { name, role, host, tokenValue, publicKey: key.publicKey }
   makeFolder(out)
-  createKeyFile(keyFile, seed)
   const memberFile = join(out, 'member.json')
-  writeAtomic(memberFile, memberToText(member, key))
+  createKeyFile(keyFile, seed, () => writeAtomic(memberFile, memberToText(member, key)))
   return { name, role, host: hostText(host), publicKey: toHex(key.publicKey), keep: keyFile, 'hand over': memberFile }
 }
 

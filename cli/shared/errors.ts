@@ -22,6 +22,13 @@ const usageCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 
 const unreachableCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['unreachable', 'timeout'])
 
+/** Codes by which a service admits a fault of its own. */
+export const ownFaults: readonly ErrorCode[] = ['bug', 'store_corrupt', 'store_write_failed', 'disk_full']
+
+/** Returns whether work that ends with this error may have had its effect all the same. */
+export const isOutcomeUnknown = (code: ErrorCode): boolean =>
+  unreachableCodes.has(code) || code === 'stopped' || ownFaults.includes(code)
+
 /** Returns the exit code for an error. An error without a code is a bug. */
 export function exitCodeOf(error: unknown): number {
   const code = toMupibError(error).code
@@ -30,8 +37,9 @@ export function exitCodeOf(error: unknown): number {
   return unreachableCodes.has(code) ? exitCodes.unreachable : exitCodes.refused
 }
 
-function systemCodeOf(error: unknown): string | undefined {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
+/** Returns the operating system's code of an error, such as `ENOENT`; empty if it has none. */
+export function systemCodeOf(error: unknown): string {
+  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : ''
 }
 
 /** Gives errors of the operating system their stable code. Anything else without a code becomes `bug`. */

@@ -23,15 +23,13 @@ import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { publicKeyBytes, signingKeyFromSeed } from '../../proto/keys.ts'
 import { parseBounded } from './bounded-json.ts'
 import { FieldReader } from './config.ts'
-import { toMupibError } from './errors.ts'
+import { systemCodeOf, toMupibError } from './errors.ts'
 
 /** Resolves a path found in a file, relative to that file's folder. */
 export const besideFile = (file: string, path: string): string => (isAbsolute(path) ? path : join(dirname(file), path))
 
 /** Returns whether an error of the operating system says that there is no such file. */
-export function isMissing(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR')
-}
+export const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(systemCodeOf(error))
 
 /** Returns a file's or folder's stats, or undefined if it does not exist. Throws any other error. */
 export function statOf(path: string): Stats | undefined {
@@ -106,19 +104,29 @@ export function writeAtomic(file: string, content: string | Uint8Array, mode = 0
   }
 }
 
-const isTaken = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'EEXIST'
+/** Gives a file another name, unless that is taken. */
+function moveUnlessTaken(from: string, to: string): void {
+  try {
+    // unlike a rename, a link replaces nothing
+    linkSync(from, to)
+  } catch (error) {
+    if (!['EPERM', 'ENOTSUP', 'ENOSYS'].includes(systemCodeOf(error))) throw error
+    // Memory sticks have no links. There, a crash at this point leaves an empty file.
+    closeSync(openSync(to, 'wx', 0o600))
+    renameSync(from, to)
+  }
+}
 
 /** Writes a file like `writeAtomic` unless it exists, even if another process has only just made it. Returns whether it did. */
 export function writeOnce(file: string, content: string, mode?: number): boolean {
   const draft = `${file}.${process.pid}`
   writeAtomic(draft, content, mode)
   try {
-    // unlike a rename, a link replaces nothing
-    linkSync(draft, file)
+    moveUnlessTaken(draft, file)
     syncPath(dirname(file))
     return true
   } catch (error) {
-    if (isTaken(error)) return false
+    if (systemCodeOf(error) === 'EEXIST') return false
     throw toMupibError(error)
   } finally {
     removeFile(draft)
@@ -130,22 +138,23 @@ export function removeFile(file: string): void {
   rmSync(file, { force: true })
 }
 
-/** Writes a key file, readable by its owner only. */
-export function writeKeyFile(file: string, seed: Uint8Array): void {
+function keyText(seed: Uint8Array): string {
   const publicKey = toHex(signingKeyFromSeed(seed).publicKey)
-  writeAtomic(file, `${JSON.stringify({ algorithm: 'ed25519', seed: toHex(seed), publicKey })}\n`, 0o600)
+  return `${JSON.stringify({ algorithm: 'ed25519', seed: toHex(seed), publicKey })}\n`
 }
 
-/** Writes a new key file, and never replaces one. Throws `bad_input`. Needs no hard links, which memory sticks lack. */
-export function createKeyFile(file: string, seed: Uint8Array): void {
-  try {
-    closeSync(openSync(file, 'wx', 0o600))
-  } catch (error) {
-    if (!isTaken(error)) throw toMupibError(error)
+/** Writes a key file, readable by its owner only. */
+export const writeKeyFile = (file: string, seed: Uint8Array): void => writeAtomic(file, keyText(seed), 0o600)
+
+/**
+ * Writes a new key file, and never replaces one. Then `complete` writes what belongs to the key. If that fails, the file is
+ * removed, so that the command can be repeated. Throws `bad_input`, and what `complete` throws.
+ */
+export function createKeyFile(file: string, seed: Uint8Array, complete = (): void => {}): void {
+  if (!writeOnce(file, keyText(seed), 0o600))
     throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another folder' })
-  }
   try {
-    writeKeyFile(file, seed)
+    complete()
   } catch (error) {
     removeFile(file)
     throw error

@@ -1,8 +1,9 @@
 // Calls our services over HTTP with JSON, and throws their errors as they were there.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Certificate } from '../../proto/certificates.ts'
-import { type ErrorCode, errorCodes, MupibError } from '../../proto/errors.ts'
+import { errorCodes, MupibError } from '../../proto/errors.ts'
 import { parseBounded } from './bounded-json.ts'
+import { ownFaults } from './errors.ts'
 import { exchange, type HttpReply } from './exchange.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
 import { toJson } from './output.ts'
@@ -50,9 +51,6 @@ export function errorIn(body: unknown): MupibError | undefined {
     ...(typeof hint === 'string' ? { hint: oneLine(hint) } : {}),
   })
 }
-
-/** Codes by which a service admits a fault of its own. */
-export const ownFaults: readonly ErrorCode[] = ['bug', 'store_corrupt', 'store_write_failed', 'disk_full']
 
 /** Says whose fault it is. Otherwise a user would read that a store is damaged or old, and take it for the wallet's. */
 function blaming(party: string, error: unknown): unknown {

@@ -1,9 +1,9 @@
 // Handles Ctrl-C and other signals for commands that have to clean up: the work gets an abort signal and ends
 // properly.
-import { closeSync } from 'node:fs'
+import { closeSync, fstatSync, writeFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { MupibError } from '../../proto/errors.ts'
-import { errorText } from './errors.ts'
+import { errorText, isOutcomeUnknown, toMupibError } from './errors.ts'
 import type { Output } from './output.ts'
 
 /** An event of our own on `process`, beside the signals. */
@@ -11,14 +11,31 @@ const outputLost = 'mupib:outputLost'
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 const interrupts = [...signals, outputLost] as const
 
+function writeWhole(chunk: Uint8Array, _: unknown, done: (error?: Error) => void): void {
+  try {
+    writeFileSync(1, chunk)
+    done()
+  } catch (error) {
+    done(error as Error)
+  }
+}
+
+const unprinted = (cause: Error): MupibError =>
+  new MupibError(toMupibError(cause).code, `the result could not be printed: ${cause.message}`, {
+    hint: 'the work may be done: look before you repeat a command that moves money',
+    cause,
+  })
+
 /**
  * Keeps lost output (`| head`, a closed terminal) from killing the process in the middle of its work. Interruptible
  * work gets it like Ctrl-C and cleans up; a command without any ends at once.
  */
 export function outliveOutput(): void {
   const isLost = (error: NodeJS.ErrnoException): boolean => error.code === 'EPIPE' || error.code === 'EIO'
+  // Node takes a part that was written to a file for the whole, and a disk that is nearly full would go unnoticed
+  if (fstatSync(1).isFile()) process.stdout._write = writeWhole
   process.stdout.on('error', error => {
-    if (!isLost(error)) throw error
+    if (!isLost(error)) throw unprinted(error)
     // not SIGPIPE, because a listener for it would also hear about every socket closed at the other end
     if (!(process as NodeJS.EventEmitter).emit(outputLost, 'the end of its output')) process.exit(0)
   })
@@ -48,7 +65,7 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
 }
 
 /**
- * Runs work that may move money although no answer comes. If none does, or a signal ends the process, gives the hint
+ * Runs work that may move money although no answer comes or a disk fails. If that happens, or a signal ends the process, gives the hint
  * how to go on, if there is one by then. The process still ends at once: such work survives a crash, and must not take
  * a call that was cut off for a party's silence.
  */
@@ -68,7 +85,7 @@ export async function underWay<T>(output: Output, hint: () => string | undefined
     return await work()
   } catch (error) {
     const told = hint()
-    if (!told || !(error instanceof MupibError) || !['timeout', 'unreachable'].includes(error.code)) throw error
+    if (!told || !(error instanceof MupibError) || !isOutcomeUnknown(error.code)) throw error
     throw new MupibError(error.code, error.message, {
       ...error.fields,
       hint: error.hint ? `${error.hint}; ${told}` : told,

@@ -50,6 +50,8 @@ interface NewsOptions {
   readonly bank: string
   readonly auditors: readonly string[]
   readonly losses?: Losses
+  /** Gets the error if news could not be stored. They are not in force then, so a service must not go on. */
+  readonly stopOn?: (error: unknown) => void
   readonly log?: PartyLog
 }
 
@@ -120,7 +122,10 @@ export class MemberNews {
       const page = told.object(kind)
       const records = page.texts('records', pageMax).map(fromHex)
       checkPage({ records, answer: decodeRecordAnswer(fromHex(page.text('answer'))) }, kind, known[kind], home.genesis)
-      await book.take(records.map(bytes => ({ bytes, answer: undefined })))
+      await book.take(records.map(bytes => ({ bytes, answer: undefined }))).catch(error => {
+        this.#options.stopOn?.(error)
+        throw error
+      })
     }
     if (loss !== '' && told.has('recoveredAt') && signer) {
       // after the records, which may admit the signer

@@ -17,6 +17,7 @@ export interface AlarmOptions {
   readonly next: () => Promise<number | undefined>
   /** Does what is due. It must change what `next` returns. */
   readonly ring: () => Promise<unknown>
+  /** The alarm does not ring again after this, until it is set. */
   readonly onFailure: (error: unknown) => void
 }
 

@@ -31,6 +31,7 @@ export class WalletBook {
   #totals: Totals
   #lastNumber: number
   #lastWrite = Promise.resolve()
+  #hasFailed = false
   #restoration: Restoration | undefined
 
   private constructor(
@@ -172,8 +173,16 @@ export class WalletBook {
   }
 
   #write(operations: readonly WriteOp[]): Promise<void> {
-    this.#lastWrite = this.store.write(operations)
+    this.#lastWrite = this.store.write(operations).catch(error => {
+      this.#hasFailed = true
+      throw error
+    })
     return this.#lastWrite
+  }
+
+  /** A write has failed, so the disk may hold open entries that are finished here. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
   }
 
   /** Resolves once all changes so far are on disk. They show in memory before that. */

@@ -28,7 +28,9 @@ const withWallet = async (
   work: (wallet: Wallet) => Promise<void>,
 ): Promise<void> =>
   (await operationsModule()).withWallet(output.dir, user, wallet => {
-    const hint = () => (wallet.book.openEntries.length > 0 ? 'mupib user recover finishes what is open' : undefined)
+    const { book } = wallet
+    const hint = () =>
+      book.openEntries.length > 0 || book.hasFailed ? 'mupib user recover finishes what is open' : undefined
     return underWay(output, hint, () => work(wallet))
   })
 

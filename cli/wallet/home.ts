@@ -20,10 +20,12 @@ const walletConfigFile = (dir: string, user: string | undefined): string =>
 export function openWalletHome(dir: string, user?: string): WalletHome {
   const file = walletConfigFile(dir, user)
   const certificate = besideFile(file, readConfig(file).text('certificate', 'certificate.pem'))
-  if (statOf(certificate) === undefined)
+  if (statOf(certificate) === undefined) {
+    const { publicKey } = readIdentity(besideFile(file, readConfig(file).text('key', 'key.json'))).key
     throw new MupibError('bad_certificate', `this wallet has no certificate yet: ${certificate}`, {
-      hint: 'ask the authority for one (mupib authority issue), then: mupib user renew CERTIFICATE',
+      hint: `ask the authority for one (mupib authority issue --public-key ${toHex(publicKey)}), then: mupib user renew CERTIFICATE`,
     })
+  }
   return openPartyHome(file, 'user', config => ({
     bank: config.text('bank'),
     auditor: config.text('auditor'),
@@ -42,8 +44,21 @@ export interface NewHome {
 
 /** Throws `bad_input` if a folder holds any part of a wallet. */
 export function checkVacant(folder: string): void {
-  if (['config.json', 'key.json', 'store'].some(part => statOf(join(folder, part))))
-    throw new MupibError('bad_input', `${folder} holds a wallet already`, { hint: 'name another folder' })
+  if (['config.json', 'key.json', 'store'].some(part => statOf(join(folder, part)))) throw takenError(folder)
+}
+
+export const takenError = (folder: string): MupibError =>
+  new MupibError('bad_input', `${folder} holds a wallet already`, {
+    hint: statOf(join(folder, 'config.json'))
+      ? 'choose another name or folder'
+      : 'it has no config.json, so a command was interrupted there: move the folder away, and repeat this one',
+  })
+
+/** Returns the public key of a wallet that has been made, but has neither a certificate nor a store. */
+export function uncertifiedKey(folder: string): Uint8Array | undefined {
+  const has = (part: string): boolean => statOf(join(folder, part)) !== undefined
+  const isWaiting = has('config.json') && has('key.json') && !has('certificate.pem') && !has('store')
+  return isWaiting ? readIdentity(join(folder, 'key.json')).key.publicKey : undefined
 }
 
 /** Writes a wallet's folder, which `checkVacant` has passed. */
@@ -52,10 +67,11 @@ export function writeHome({ folder, genesisFile, seed, certificate, settings }: 
   const genesis = relative(resolve(folder), resolve(genesisFile))
   const files = { genesis, key: 'key.json', certificate: 'certificate.pem', store: 'store' }
   const services = join(dirname(genesis), 'services.json')
-  createKeyFile(join(folder, 'key.json'), seed)
-  if (certificate) writeAtomic(join(folder, 'certificate.pem'), certificateToPem(certificate))
-  // written last, so that a folder with a config is complete
-  writeAtomic(join(folder, 'config.json'), `${toJson({ ...files, services, ...settings }, 2)}\n`)
+  createKeyFile(join(folder, 'key.json'), seed, () => {
+    if (certificate) writeAtomic(join(folder, 'certificate.pem'), certificateToPem(certificate))
+    // written last, so that a folder with a config is complete
+    writeAtomic(join(folder, 'config.json'), `${toJson({ ...files, services, ...settings }, 2)}\n`)
+  })
 }
 
 /** Returns the settings of a new wallet. Bank and auditor default to the first in genesis. Throws `usage`. */

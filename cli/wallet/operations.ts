@@ -3,19 +3,20 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { readGenesis } from '../../node/config.ts'
+import { makeFolder } from '../../node/storage/folders.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
-import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
+import { randomSeed } from '../../proto/keys.ts'
 import { isName } from '../../proto/records.ts'
 import { toMupibError } from '../shared/errors.ts'
-import { parseJsonFile, readBytes, statOf, writeAtomic } from '../shared/files.ts'
+import { parseJsonFile, readBytes, readConfig, statOf, writeAtomic } from '../shared/files.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
 import { isOpenEntry } from './entries.ts'
-import { checkVacant, openWalletHome, settingsFor, writeHome } from './home.ts'
+import { checkVacant, openWalletHome, settingsFor, takenError, uncertifiedKey, writeHome } from './home.ts'
 import { WalletStore } from './store.ts'
 import { Wallet, type WalletSettings } from './wallet.ts'
 
@@ -60,7 +61,7 @@ const certificateDays = 365
 
 /**
  * Creates a wallet in `users/NAME` of a network. If the network's authority is at hand, it issues the certificate;
- * otherwise the result says what to ask for. Throws `usage`, `bad_input`, `bad_genesis`.
+ * otherwise the result says what to ask for. Until it has a certificate, this can be repeated. Throws `usage`, `bad_input`, `bad_genesis`.
  */
 export async function createWallet(
   network: string,
@@ -77,11 +78,13 @@ export async function createWallet(
   for (const role of ['bank', 'auditor'] as const)
     if (chosen[role] !== undefined) serviceNamed(join(network, 'services.json'), chosen[role], role)
   const folder = join(network, 'users', name)
-  checkVacant(folder)
-  const seed = randomSeed()
-  const publicKey = toHex(signingKeyFromSeed(seed).publicKey)
-  writeHome({ folder, genesisFile, seed, certificate: undefined, settings })
-  const created = { name, folder, publicKey, bank: settings.bank, auditor: settings.auditor }
+  if (!uncertifiedKey(folder)) {
+    checkVacant(folder)
+    writeHome({ folder, genesisFile, seed: randomSeed(), certificate: undefined, settings })
+  }
+  const publicKey = toHex(uncertifiedKey(folder)!)
+  const config = readConfig(join(folder, 'config.json'))
+  const created = { name, folder, publicKey, bank: config.text('bank'), auditor: config.text('auditor') }
   if (statOf(join(network, 'authority', 'key.json')) === undefined) {
     const ask = `mupib authority issue ${name} --role user --public-key ${publicKey} --out FOLDER`
     return { ...created, certificate: null, ask, afterwards: `mupib user renew FOLDER/certificate.pem --dir ${folder}` }
@@ -144,16 +147,18 @@ export async function restoreWallet(
   if (statOf(join(folder, 'genesis.json')) && ['users', 'validators'].some(part => statOf(join(folder, part))))
     throw new MupibError('bad_input', `${folder} holds a network`, { hint: 'name a new folder with --dir' })
   // the store comes first, so that a folder with a config is a complete wallet
-  const database = await openLevelDatabase(join(folder, 'store'), { genesisHash: bytesOfHex(backup.network) })
-  const store = new WalletStore(database, backup.network)
+  const storeFolder = join(folder, 'store')
+  if (!makeFolder(storeFolder)) throw takenError(folder)
   try {
+    const database = await openLevelDatabase(storeFolder, { genesisHash: bytesOfHex(backup.network) })
+    const store = new WalletStore(database, backup.network)
     await fillStore(store, backup, Date.now()).finally(() => store.close())
+    writeHome({ folder, genesisFile, seed, certificate, settings })
   } catch (error) {
     // or the next attempt would find the folder taken
-    rmSync(join(folder, 'store'), { recursive: true, force: true })
+    rmSync(storeFolder, { recursive: true, force: true })
     throw error
   }
-  writeHome({ folder, genesisFile, seed, certificate, settings })
   return {
     name,
     folder,

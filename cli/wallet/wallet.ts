@@ -141,7 +141,9 @@ export class Wallet {
 
   #failed<T extends Entry>(entry: T, problem: MupibError): Outcome<T> {
     const open = this.book.openEntries.find(({ number }) => number === entry.number) as T | undefined
-    return { entry: open ?? entry, problem, isRefused: !open && entry.kind === 'withdrawal' }
+    // an order whose tokens could not be written is no longer open in memory either
+    const isRefused = !open && entry.kind === 'withdrawal' && !this.book.hasFailed
+    return { entry: open ?? entry, problem, isRefused }
   }
 
   /**

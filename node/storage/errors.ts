@@ -64,7 +64,7 @@ export function toStoreError(
   if (/LEVEL_LOCKED/.test(text)) return storeLocked(location)
   if (/No space left|ENOSPC|quota exceeded|EDQUOT|File too large|EFBIG/i.test(text)) {
     return new MupibError('disk_full', `disk full: store ${location} could not be written`, {
-      hint: 'Free some space and start the node again; everything it had acknowledged is stored.',
+      hint: 'Free some space; everything that was acknowledged is stored. A service must be started again',
       ...fields,
     })
   }
@@ -90,7 +90,7 @@ export function toStoreError(
     return new CorruptionError(`store ${location} is damaged: ${text}`, fields)
   }
   return new MupibError('store_write_failed', `store ${location} could not be written: ${text}`, {
-    hint: 'Look for disk errors in the system log; the node must be started again.',
+    hint: 'Look for disk errors in the system log. A service must be started again',
     ...fields,
   })
 }

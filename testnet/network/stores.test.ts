@@ -115,7 +115,7 @@ test(
     expect(ready).toMatch(/answers at/)
     expect(more).toEqual([])
     expect(JSON.parse(line!)).toEqual({
-      error: expect.objectContaining({ code: 'disk_full', hint: expect.stringMatching(/start the node again/) }),
+      error: expect.objectContaining({ code: 'disk_full', hint: expect.stringMatching(/must be started again/) }),
     })
     expect(failed.exitCode).toBe(1)
     expect(fs.existsSync(actor.runFile)).toBe(false)

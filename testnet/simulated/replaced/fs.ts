@@ -117,7 +117,9 @@ export function readSync(descriptor: number, into: Buffer, offset: number, lengt
   return openFile(descriptor).bytes.copy(into, offset, position, position + length)
 }
 
-export const fstatSync = (descriptor: number) => statsOf(openFile(descriptor))
+/** The standard output is no file. */
+export const fstatSync = (descriptor: number) =>
+  descriptor === 1 ? { isFile: () => false } : statsOf(openFile(descriptor))
 export const fsyncSync = (): void => {}
 export const chmodSync = (): void => {}
 
