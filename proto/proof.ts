@@ -1,7 +1,7 @@
 // Verdict proofs: what the ledger decided about a record, a transaction or a token, checkable offline from the
 // genesis alone. A proof leads from the leaf by Merkle paths to a block's outcome, and from there to a finalization
 // certificate (finality.ts).
-import { bytesOfHex, toHex } from './bytes.ts'
+import { bytesOfHex, fromHex, toHex } from './bytes.ts'
 import { decodeHeader, headerBytes, headerDigest, outcomeOf, quorumOf, verifyQuorumCertificate } from './chain.ts'
 import { MupibError } from './errors.ts'
 import { checkFinality, decodeFinality } from './finality.ts'
@@ -226,6 +226,27 @@ function provedByPath(part: NonNullable<VerdictProof['transaction']>, record: Re
   const root = rootFromPath(transactionLeafHash(part.leaf), transaction.index, record.transactions, path)
   if (toHex(root) !== record.transactionsRoot) fail('the transaction is not among those of the record')
   return transaction
+}
+
+/** An answer as a validator shows it over HTTP, with its bytes in hex. */
+export const answerToJson = (answer: RecordAnswer): Record<string, unknown> => ({
+  ...answer,
+  header: toHex(answer.header),
+  recordLeaf: toHex(answer.recordLeaf),
+  transactionLeaves: answer.transactionLeaves.map(toHex),
+  finality: toHex(answer.finality),
+})
+
+/** Reads what `answerToJson` returned. The answer has to be verified, which checks the form of its other fields too. Throws `bad_proof`. */
+export function answerFromJson(json: unknown): RecordAnswer {
+  const shown = json as Record<'header' | 'recordLeaf' | 'finality', string> & { transactionLeaves: string[] }
+  return proving('answer', () => ({
+    ...(json as RecordAnswer),
+    header: fromHex(shown.header),
+    recordLeaf: fromHex(shown.recordLeaf),
+    transactionLeaves: shown.transactionLeaves.map(fromHex),
+    finality: fromHex(shown.finality),
+  }))
 }
 
 /** The text of a proof file. */

@@ -2,33 +2,9 @@
 
 import { MupibError } from '../../proto/errors.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
-import type { TransactionVerdict } from '../../proto/verdict.ts'
-import { banksOf, parseSerial } from '../shared/serial.ts'
+import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
+import { banksOf, type Place, parseSerial, placeOf } from '../shared/serial.ts'
 import { type Auditor, transactionsOf } from './auditor.ts'
-
-interface Place {
-  readonly transaction: number
-  readonly token: number
-  readonly isConsumed: boolean
-}
-
-/** Finds a token in a decided block. Prefers the block that consumed it, and the given payment if there is one. */
-function placeOf(
-  transactions: readonly TransactionVerdict[],
-  { bank, publication, index }: { bank: string; publication: number; index: number },
-  payload: string | undefined,
-): Place | undefined {
-  let found: Place | undefined
-  transactions.forEach((transaction, place) => {
-    if (payload !== undefined && transaction.payload !== payload) return
-    transaction.tokens.forEach((token, i) => {
-      if (token.bank !== bank || token.publication !== publication || token.index !== index) return
-      if (found === undefined || (!found.isConsumed && token.use === 'consumed'))
-        found = { transaction: place, token: i, isConsumed: token.use === 'consumed' }
-    })
-  })
-  return found
-}
 
 /** Creates the proof of a token from its serial. Throws `not_found`, `usage`. */
 export async function tokenProof(auditor: Auditor, serial: string, payload: string | undefined): Promise<unknown> {
@@ -39,7 +15,12 @@ export async function tokenProof(auditor: Auditor, serial: string, payload: stri
   for (const bank of banksOf(members, named))
     for (const { user, number } of await auditor.context.store.blocksWith(bank, publication)) {
       const kept = auditor.blockAnswer(user, number)
-      const place = kept && placeOf(transactionsOf(kept), { bank, publication, index }, payload)
+      const isNamed = (token: TokenVerdict, of: TransactionVerdict): boolean =>
+        token.bank === bank &&
+        token.publication === publication &&
+        token.index === index &&
+        (payload ?? of.payload) === of.payload
+      const place = kept && placeOf(transactionsOf(kept), isNamed)
       if (!kept || !place || found?.isConsumed) continue
       if (found === undefined || place.isConsumed) found = { answer: kept.answer, ...place }
     }

@@ -71,7 +71,7 @@ function addMake(evidence: Command, genesis: readonly [string, string]): void {
       'make a piece of what you have: double_selling, broken_authorization, forgery; of a channel conflicting_payments, bad_lock, contested_close',
     )
     .requiredOption('--out <file>', 'a new file for the evidence', newFile)
-    .option('--proof <file>', 'a proof, as "mupib auditor proof" writes it')
+    .option('--proof <file>', 'a proof, as "mupib token proof" writes it')
     .option('--authorization <file>', 'an authorization {content, signature}, or a sale or wallet entries that hold it')
     .option('--other-authorization <file>', 'an authorization that contradicts it')
     .option('--presentation <file>', 'a presentation {content, signature}, or a sale or kept payment that holds it')

@@ -1,6 +1,8 @@
 // Serials as people write them: BANK-PUBLICATION-INDEX.
+
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import type { Members } from './members.ts'
 
 export interface Serial {
@@ -37,4 +39,24 @@ export function banksOf(members: Members, { bank }: Serial): Digest[] {
   const known = members.find('bank', bank)
   if (known) return known.certificates.map(({ fingerprint }) => fingerprint)
   throw new MupibError('not_found', `the ledger knows no bank "${bank}"`)
+}
+
+/** Where a token is in a decided record. */
+export interface Place {
+  readonly transaction: number
+  readonly token: number
+  readonly isConsumed: boolean
+}
+
+/** Finds a token in a decided record: where it was consumed, or else where it comes first. */
+export function placeOf(
+  transactions: readonly TransactionVerdict[],
+  isNamed: (token: TokenVerdict, of: TransactionVerdict) => boolean,
+): Place | undefined {
+  const places = transactions.flatMap((of, transaction) =>
+    of.tokens.flatMap((judged, token) =>
+      isNamed(judged, of) ? [{ transaction, token, isConsumed: judged.use === 'consumed' }] : [],
+    ),
+  )
+  return places.find(({ isConsumed }) => isConsumed) ?? places[0]
 }

@@ -1,5 +1,6 @@
-// `token show`: shows one token's whole history.
-import { table } from '../shared/output.ts'
+// `token show` and `token proof`: one token's whole history, and the proof of its use.
+import { join } from 'node:path'
+import { table, toJson } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import type { TokenHistory } from './show.ts'
 
@@ -41,6 +42,14 @@ function historyText(token: TokenHistory): string {
   return `${token.serial} is ${token.state}\n\n${steps}`
 }
 
+const http = ['--http <address>', 'where a validator answers (default: those of --dir)'] as const
+
+interface ProofOptions {
+  readonly record?: string
+  readonly http?: string
+  readonly genesis?: string
+}
+
 /** Adds `token`. */
 export function addTokenCommands(program: Command): void {
   const token = program.command('token').description('what became of a token')
@@ -48,10 +57,28 @@ export function addTokenCommands(program: Command): void {
   token
     .command('show <serial>')
     .description("a token's publication, payment, block, verdict and redemption")
-    .option('--http <address>', 'where a validator answers (default: those of --dir)')
+    .option(...http)
     .examples('mupib token show bank-12-7', 'mupib token show bank-12-7 --http http://127.0.0.1:4080 --json')
     .does(async (output, serial: string, options: { http?: string }) => {
       const { showToken } = await import('./show.ts')
       output.result(await showToken({ dir: output.dir, ...options }, serial, output.progress), historyText)
+    })
+  token
+    .command('proof <serial>')
+    .description('the proof of a token\'s use from any validator, as a file that "mupib verify" checks')
+    .option('--record <digest>', 'a token block or a return that holds it (default: the one that consumed it)')
+    .option(...http)
+    .option('--genesis <file>', 'genesis file to check by (default: that of --dir)')
+    .examples(
+      'mupib token proof bank-12-7 > proof.json',
+      'mupib evidence make forgery --proof proof.json --out evidence.json',
+    )
+    .does(async (output, serial: string, { record, genesis: file, ...asked }: ProofOptions) => {
+      const [{ proveToken }, { readGenesis }] = await Promise.all([
+        import('./proof.ts'),
+        import('../../node/config.ts'),
+      ])
+      const genesis = readGenesis(file ?? join(output.dir, 'genesis.json'))
+      output.result(await proveToken({ dir: output.dir, ...asked }, genesis, serial, record), proof => toJson(proof, 2))
     })
 }

@@ -5,6 +5,7 @@ import { encodeHeader } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { encodeFinality } from '../../proto/finality.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { answerToJson } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { answerTo } from '../client-api/answers.ts'
@@ -105,13 +106,7 @@ function showRecord(executor: Executor, chain: ChainStore, digest: string): Reco
       const { signature, ...payment } = decodeTransactionVerdict(leaf)
       return { ...payment, signature: toHex(signature) }
     }),
-    proof: {
-      ...answer,
-      header: toHex(answer.header),
-      recordLeaf: toHex(answer.recordLeaf),
-      transactionLeaves: answer.transactionLeaves.map(toHex),
-      finality: toHex(answer.finality),
-    },
+    proof: answerToJson(answer),
   }
 }
 

@@ -5,7 +5,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { type Genesis, genesisHash, parseGenesis, validatorKeys } from '../../../proto/genesis.ts'
 import type { Digest } from '../../../proto/hash.ts'
 import { type SignatureCheck, verify } from '../../../proto/keys.ts'
-import { type ProvedAnswer, type ProvedBlock, verifyAnswer, verifyBlock } from '../../../proto/proof.ts'
+import { answerFromJson, type ProvedAnswer, type ProvedBlock, verifyAnswer, verifyBlock } from '../../../proto/proof.ts'
 import type { RecordVerdict } from '../../../proto/verdict.ts'
 import type { VerifiedEvidence } from '../../evidence/claims.ts'
 import { parseEvidence } from '../../evidence/evidence-file.ts'
@@ -115,14 +115,7 @@ function isAsked(holds: boolean): void {
 /** What was decided about a record. Throws `Refusal`, and `bad_proof` if no answer holds. */
 export const verifiedRecord = (validators: readonly string[], digest: string): Promise<Verified<ProvedAnswer>> =>
   ask(validators, `/records/${digest}`, ({ proof }, { network, keys }) => {
-    const answer = hexFields(proof as Shown, ['header', 'recordLeaf', 'finality'])
-    const transactionLeaves = allFromHex(answer.transactionLeaves)
-    const proved = verifyAnswer(
-      { ...answer, transactionLeaves } as unknown as Parameters<typeof verifyAnswer>[0],
-      network,
-      keys,
-      check,
-    )
+    const proved = verifyAnswer(answerFromJson(proof), network, keys, check)
     isAsked(proved.digest === digest)
     return proved
   })

@@ -1,0 +1,40 @@
+// Gets the proof of a token's use from any validator. Evidence against an auditor needs one, and that auditor will not help.
+import { MupibError } from '../../proto/errors.ts'
+import { type Genesis, genesisHash } from '../../proto/genesis.ts'
+import { answerFromJson, createProof, parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
+import { decodeTransactionVerdict, type TokenVerdict } from '../../proto/verdict.ts'
+import { proving } from '../evidence/verifier.ts'
+import { type Asked, askValidator } from '../node/status.ts'
+import { Members } from '../shared/members.ts'
+import { parseSerial, placeOf } from '../shared/serial.ts'
+
+async function consumerOf(asked: Asked, serial: string): Promise<string> {
+  const path = `/tokens/${encodeURIComponent(serial)}`
+  const { answer, http } = await askValidator<{ consumed?: { record?: unknown } }>(asked, path)
+  if (answer.consumed) return String(answer.consumed.record)
+  throw new MupibError('not_found', `the validator at ${http} knows no use of ${serial}`, {
+    hint: 'ask another with --http, or name a block that holds the token with --record',
+  })
+}
+
+/**
+ * Returns the verified proof of a token's verdict, as a file's content. `record` is the digest of a token block or a return;
+ * by default of the one that consumed the token. Throws `usage`, `not_found`, `bad_proof`, `unreachable`.
+ */
+export async function proveToken(asked: Asked, genesis: Genesis, serial: string, record?: string): Promise<unknown> {
+  const { bank, publication, index } = parseSerial(serial)
+  const digest = record ?? (await consumerOf(asked, serial))
+  const { answer, http } = await askValidator<{ proof?: unknown }>(asked, `/records/${encodeURIComponent(digest)}`)
+  const members = new Members(genesis)
+  // genesis does not name a certificate that came later
+  const isNamed = (token: TokenVerdict): boolean =>
+    token.publication === publication && token.index === index && (members.bankOf(token.bank)?.name ?? bank) === bank
+  return proving(`the answer of ${http}`, () => {
+    const certified = answerFromJson(answer.proof)
+    const place = placeOf(certified.transactionLeaves.map(decodeTransactionVerdict), isNamed)
+    if (!place) throw new Error(`record ${digest} does not hold ${serial}`)
+    const text = proofToJson(createProof(certified, genesisHash(genesis), place))
+    if (verifyProof(parseProof(text), genesis).record.record !== digest) throw new Error('it is about another record')
+    return JSON.parse(text)
+  })
+}
