@@ -17,6 +17,12 @@ it('refuses many values, and deep ones', () => {
   expect(() => parse(`${'['.repeat(33)}${']'.repeat(33)}`)).toThrow(tooLarge)
 })
 
+it('refuses too many fields in one object, but not in many', () => {
+  const fields = '"a":{},'.repeat(2 ** 20)
+  expect(() => parse(`{${fields}"b":0}`, 2 ** 24)).toThrow(tooLarge)
+  expect(parse(`[${'{"a":0,"b":0},'.repeat(2 ** 19)}{"a":0}]`, 2 ** 24)).toHaveLength(2 ** 19 + 1)
+})
+
 it('refuses a long field name, but no long value', () => {
   const [longest, longer] = ['a'.repeat(8_192), 'a'.repeat(8_193)]
   expect(parse(JSON.stringify({ first: longer, [longest]: 0 }))).toEqual({ first: longer, [longest]: 0 })

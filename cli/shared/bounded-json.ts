@@ -11,6 +11,9 @@ const depthMax = 32
  */
 const nameBytesMax = 8 * 1024
 
+/** Near 2²³ fields in one object, JSON.parse begins to take hours. */
+const fieldsMax = 2 ** 20
+
 const [quote, backslash, comma, colon, openList, closeList, openObject, closeObject] = Buffer.from('"\\,:[]{}')
 
 /** Returns the position of the quote that ends a string, or the length if none does. */
@@ -27,13 +30,15 @@ function hidesMethod(value: unknown): boolean {
 }
 
 /**
- * Parses UTF-8 with at most this many elements and fields in all. Throws `too_large` for more, for deep nesting or
- * a long field name, `bad_input` for a field named `toString`, and SyntaxError.
+ * Parses UTF-8 with at most this many elements and fields in all. Throws `too_large` for more, for deep nesting,
+ * a huge object or a long field name, `bad_input` for a field named `toString`, and SyntaxError.
  */
 export function parseBounded(bytes: Uint8Array, valuesMax: number): unknown {
   let values = 0
   let depth = 0
   let stringBytes = 0
+  /** Of the open objects, by depth. */
+  const fields = new Uint32Array(depthMax + 1)
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at]
     const opens = byte === openList || byte === openObject
@@ -43,7 +48,10 @@ export function parseBounded(bytes: Uint8Array, valuesMax: number): unknown {
     } else if (byte === closeList || byte === closeObject) depth -= 1
     else if (byte === colon && stringBytes > nameBytesMax)
       throw new MupibError('too_large', `JSON with a field name of more than ${nameBytesMax} bytes`)
+    else if (byte === colon && ++fields[depth]! > fieldsMax)
+      throw new MupibError('too_large', `JSON with more than ${fieldsMax} fields in one object`)
     if (opens && ++depth > depthMax) throw new MupibError('too_large', `JSON nested more than ${depthMax} deep`)
+    if (opens) fields[depth] = 0
     if ((opens || byte === comma) && ++values > valuesMax)
       throw new MupibError('too_large', `JSON with more than ${valuesMax} values`)
   }
