@@ -5,12 +5,26 @@ import type { Genesis } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Proved, parseProof, verifyProof } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
-import type { ChannelStatus, TokenVerdict } from '../../proto/verdict.ts'
+import { verifyPayload } from '../../proto/token.ts'
+import type { ChannelStatus, Reason, TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { Members } from '../shared/members.ts'
 import { serialText } from '../shared/serial.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
 
-const verdictWords = { '11': 'valid', '01': 'altered', '10': 'a duplicate', '00': 'never published' } as const
+/** By reason, because 00 is also the verdict on some tokens that were published. */
+const reasonWords: Readonly<Record<Reason, string>> = {
+  valid: 'is valid',
+  first_use_unsigned: 'is valid, because its holder had not signed its first use',
+  altered: 'is altered',
+  duplicate: 'is a duplicate',
+  repeated_in_block: 'is a duplicate within its block',
+  unpublished: 'was never published',
+  bank_unknown: 'is of an unknown bank',
+  bank_dead: 'is of a bank whose certificate is dead',
+  other_published: 'was never published, but another one under its serial',
+  expired: 'has expired',
+  payload_decided: 'is in a payment that was decided before',
+}
 
 interface VerifiedProof extends VerifiedFile {
   readonly height: number
@@ -25,9 +39,14 @@ interface VerifiedProof extends VerifiedFile {
 function tokenStatement(genesis: Genesis, token: TokenVerdict): string {
   const serial = serialText(new Members(genesis), token.bank, token.publication, token.index)
   const use = token.use === 'none' ? '' : `, ${token.use}`
-  const reason = token.reason === 'valid' || token.reason === 'altered' ? '' : ` (${token.reason.replaceAll('_', ' ')})`
   const charged = token.charged ? '; the user answers for it' : ''
-  return `token ${serial} is ${verdictWords[token.verdict]}, verdict ${token.verdict}${reason}${use}${charged}`
+  return `token ${serial} ${reasonWords[token.reason]}, verdict ${token.verdict}${use}${charged}`
+}
+
+function paymentStatement({ payload, tokens }: TransactionVerdict): string {
+  const valid = tokens.filter(({ verdict }) => verdict === '11').length
+  const consumed = tokens.filter(({ use }) => use === 'consumed').length
+  return `payment ${payload}: ${valid} of ${tokens.length} tokens are valid, ${consumed} consumed`
 }
 
 const closers = {
@@ -57,10 +76,11 @@ function channelStatement({
 }
 
 function statementOf(genesis: Genesis, { record, transaction, token }: Proved): string {
-  if (token) return tokenStatement(genesis, token)
   if (transaction) {
-    const valid = transaction.tokens.filter(({ verdict }) => verdict === '11').length
-    return `payment ${transaction.payload}: ${valid} of ${transaction.tokens.length} tokens are valid`
+    // validators do not check the signature of a payment whose tokens are all valid (V8)
+    const isSigned = !record.user || verifyPayload(transaction.payload, record.user.key, transaction.signature)
+    const unsigned = isSigned ? '' : '; but the holder did not sign the payment, so no bank pays for it'
+    return `${token ? tokenStatement(genesis, token) : paymentStatement(transaction)}${unsigned}`
   }
   if (record.refusal !== undefined) return `the ledger refused this ${record.kind}: ${record.refusal}`
   return record.channel ? channelStatement(record.channel) : `the ledger decided this ${record.kind}`

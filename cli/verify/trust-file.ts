@@ -2,6 +2,7 @@
 // every token block of the user, whichever auditor's, with the ledger's proof of γ before and after; the auditor's
 // first block shows its terms.
 import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
+import { decodeHeader } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { type JsonField, parseStrictJson } from '../../proto/json.ts'
@@ -18,6 +19,7 @@ import {
   type TrustTerms,
   trustModels,
 } from '../../proto/records.ts'
+import { isoTime } from '../../proto/time.ts'
 import { explain } from '../auditor/trust.ts'
 import { proving } from '../evidence/verifier.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
@@ -126,7 +128,9 @@ export function verifyTrustFile(text: string, file: string, genesis: Genesis): V
   const history = explain(trusted.terms, charges)
   const { gamma, trust, blockSize } = history.at(-1)!
   const { user, terms } = trusted
-  const statement = `after ${history.length} blocks γ of user ${user} is ${gamma}, and W of ${auditor} is ${blockSize}`
+  // a file may leave out later blocks
+  const asOf = isoTime(decodeHeader(trusted.steps.at(-1)!.header).time)
+  const statement = `after ${history.length} blocks, the last of ${asOf}, γ of user ${user} is ${gamma}, and W of ${auditor} is ${blockSize}`
   const lines = [
     ['proved', statement],
     ['network', genesis.name],

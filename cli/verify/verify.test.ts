@@ -3,9 +3,9 @@ import { expect, it } from 'vitest'
 import type { TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import { createProof, proofToJson } from '../../proto/proof.ts'
+import { createProof, proofToJson, type VerdictProof } from '../../proto/proof.ts'
 import { revoke } from '../testing/bank.ts'
-import { Scene } from '../testing/evidence.ts'
+import { forged, Scene } from '../testing/evidence.ts'
 import { altered } from '../testing/homes.ts'
 import { verifyProofFile } from './proof-file.ts'
 import { trustFormat, verifyTrustFile } from './trust-file.ts'
@@ -29,7 +29,11 @@ it('a trust history holds only with the terms of the first block', async () => {
   const heading = { format: trustFormat, network: scene.network, user: toHex(scene.alice.key.publicKey) }
   const file = { ...heading, terms, firstRecord: first!.record, steps: [first!.proof, second!.proof] }
   const verify = (lie = {}) => verifyTrustFile(JSON.stringify({ ...file, ...lie }), 'file', scene.ledger.genesis)
-  expect(verify().result).toMatchObject({ gamma: 0, blockSize: 100 })
+  expect(verify().result).toMatchObject({
+    gamma: 0,
+    blockSize: 100,
+    statement: expect.stringMatching(/2 blocks, the last of \d{4}-/),
+  })
   for (const [lie, why] of [
     [{ network: zeroDigest }, 'of another network'],
     [{ steps: [publication.proof] }, 'step 1 decides no block'],
@@ -52,9 +56,24 @@ it('a proof says how much of a payment is valid, and that a record was refused',
   const [a, b, c] = scene.issue(3)
   const payment = scene.pay([a!, b!, altered(c!)])
   expect(says(proofToJson(scene.decide([payment])(0)))).toBe(
-    `payment ${scene.digest(payment)}: 2 of 3 tokens are valid`,
+    `payment ${scene.digest(payment)}: 2 of 3 tokens are valid, 2 consumed`,
   )
   for (const certificate of ['ab', 'cd'])
     revoke({ ledger, genesis: ledger.genesis } as TestNetwork, certificate.repeat(32))
   expect(says(JSON.stringify(last(scene).proof))).toBe('the ledger refused this revocation: number_used')
+})
+
+it('a proof calls no unsigned or rejected payment good, and no genuine token unpublished', async () => {
+  const scene = await Scene.set()
+  const says = (proof: VerdictProof): string =>
+    verifyProofFile(proofToJson(proof), 'file', scene.ledger.genesis).result.statement
+  const [a, b, c] = scene.issue(3)
+  const unsigned = scene.decide([forged(scene.pay([a!]), scene.network)])
+  for (const proof of [unsigned(0), unsigned(0, 0)])
+    expect(says(proof)).toMatch(/consumed; but the holder did not sign/)
+  const waiting = scene.pay([b!])
+  expect(says(scene.decide([scene.pay([altered(c!)]), waiting], true)(1))).toMatch(
+    /1 of 1 tokens are valid, 0 consumed$/,
+  )
+  expect(says(scene.decide([waiting])(0, 0))).toBe('token bank-1-1 is in a payment that was decided before, verdict 00')
 })
