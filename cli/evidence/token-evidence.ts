@@ -3,7 +3,7 @@
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { isoTime } from '../../proto/time.ts'
-import { verifyToken } from '../../proto/token.ts'
+import { verifyPayload, verifyToken } from '../../proto/token.ts'
 import { short } from '../shared/output.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
 import {
@@ -12,7 +12,6 @@ import {
   fail,
   guiltyOf,
   hashesOf,
-  isHolderSigned,
   partyOf,
   serialOf,
   userOf,
@@ -36,9 +35,11 @@ export function doubleSpending(verifier: Verifier, claim: ClaimOf<'double_spendi
   const { token: hash } = hashesOf(verifier, token)
   if (!first.tokens.some(candidate => hashesOf(verifier, candidate).token === hash))
     fail('the first payment lacks the token')
-  if (!isHolderSigned(verifier, first)) fail('the holder did not sign the first payment')
-  if (!isHolderSigned(verifier, second)) fail('the holder did not sign the second payment')
-  const user = userOf(verifier, token.group.holder)
+  // only this token's holder counts, or an invented token of somebody else in either payment would be a way out
+  const { holder } = token.group
+  if (!verifyPayload(one, holder, first.signature)) fail('the holder did not sign the first payment')
+  if (!verifyPayload(other, holder, second.signature)) fail('the holder did not sign the second payment')
+  const user = userOf(verifier, holder)
   const statement =
     `user ${user.name} spent token ${serialOf(verifier, token)} in payment ${short(one)} and again in payment ${short(other)}, ` +
     `block of ${isoTime(proved.time)}; the auditor is to blame instead where it had signed that it gave the first one up`

@@ -156,6 +156,15 @@ describe('users', () => {
     expect(judge(spent({ first: back, second: again, proof: scene.decide([again])(0, 0) })).charged).toBe(true)
   })
 
+  it('do not get away with a token of somebody else in the first payment', () => {
+    const [token] = scene.issue(1)
+    const invented = { ...token!, index: 77, group: { ...token!.group, holder: scene.kiosk.key.publicKey } }
+    const [first, second] = [scene.pay([token!, invented]), scene.pay([token!])]
+    scene.decide([first])
+    const claim = { kind: 'double_spending', first, second, proof: scene.decide([second])(0, 0) } as const
+    expect(createFinding(claim, [scene.alice.certificate], scene.ledger.genesis).verified.guilty.name).toBe('alice')
+  })
+
   it('are charged without the certificate of the auditor, which may be newer than genesis', async () => {
     const { ledger, alice } = scene
     const net = { genesis: ledger.genesis, ledger } as TestNetwork
