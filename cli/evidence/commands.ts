@@ -15,7 +15,7 @@ const listText = (items: readonly EvidenceItem[]): string =>
     items,
     [
       { head: 'id', cell: item => short(item.id) },
-      { head: 'kind', cell: item => item.kind.replaceAll('_', ' ') },
+      { head: 'kind', cell: item => `${item.kind.replaceAll('_', ' ')}${item.proved ? '' : ' (not proved)'}` },
       { head: 'guilty', cell: item => short(item.guilty) },
       { head: 'role', cell: item => item.role },
       { head: 'charged', cell: item => (item.charged ? 'yes' : 'no') },

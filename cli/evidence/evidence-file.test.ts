@@ -124,7 +124,18 @@ describe('evidence', () => {
         guilty: 'kiosk',
         role: 'vendor',
         charged: false,
+        proved: true,
       })
+      // of four validators, two must say what cannot be proved
+      for (const [name, expected] of [
+        ['v1', []],
+        ['v2', ['number_reuse']],
+      ] as const) {
+        fs.mkdirSync(path.join(dir, 'validators', name), { recursive: true })
+        fs.writeFileSync(path.join(dir, 'validators', name, 'run.json'), JSON.stringify({ pid: process.pid, http }))
+        expect((await listEvidence({ dir })).flatMap(({ kind, proved }) => (proved ? [] : kind))).toEqual(expected)
+      }
+      fs.rmSync(path.join(dir, 'validators'), { recursive: true })
       const write = (content: unknown): void => fs.writeFileSync(file, JSON.stringify(content, undefined, 2))
       for (const { id, kind } of listed) {
         write(await showEvidence({ dir, http }, id.slice(0, 12)))

@@ -1,8 +1,9 @@
 // Collects evidence over HTTP: validators keep what they saw of each other and of clients, auditors what they found
-// in payments. Shows only what can be verified, because nobody is accused without proof.
+// in payments. Shows what can be verified, and what so many validators say that one of them is honest.
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { readGenesis } from '../../node/config.ts'
+import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -20,7 +21,7 @@ import { verifyEvidence } from './verify.ts'
 /** Whom to ask, and the genesis file to check against; by default the directory's. */
 export interface AskedForEvidence extends Asked {
   readonly genesis?: string
-  /** Hears of each party that did not answer. */
+  /** Hears of each party that did not answer, or told too much. */
   readonly onGap?: (note: string) => void
 }
 
@@ -32,6 +33,8 @@ export interface EvidenceItem {
   readonly guilty: string
   readonly role: string
   readonly charged: boolean
+  /** False if it is only the word of the validators that told it. */
+  readonly proved: boolean
 }
 
 interface Piece {
@@ -64,10 +67,16 @@ function accused(evidence: Evidence, genesis: Genesis): Omit<EvidenceItem, 'id'>
   const { claim } = evidence
   if (claim.kind === 'number_reuse') {
     const member = genesis.members.find(({ certificate }) => certificate.fingerprint === claim.signer)
-    return { kind: claim.kind, guilty: member?.name ?? claim.signer, role: member?.role ?? 'client', charged: false }
+    return {
+      kind: claim.kind,
+      guilty: member?.name ?? claim.signer,
+      role: member?.role ?? 'client',
+      charged: false,
+      proved: false,
+    }
   }
   const { kind, guilty, charged } = verifyEvidence(evidence, genesis)
-  return { kind, guilty: guilty.name, role: guilty.role, charged }
+  return { kind, guilty: guilty.name, role: guilty.role, charged, proved: true }
 }
 
 function weigh(file: object, genesis: Genesis): Piece[] {
@@ -90,8 +99,16 @@ function answered<T>(answers: readonly PromiseSettledResult<T>[], { onGap }: Ask
   return answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
 }
 
-/** Returns what the reachable validators have kept. Throws `unreachable` if there are none. */
-async function keptByValidators(asked: AskedForEvidence, network: Digest): Promise<object[]> {
+/** Returns the start of a list, which may be anything. Reports if that is not all. */
+function firstOf<T>(list: T[], { onGap }: AskedForEvidence): T[] {
+  if (!Array.isArray(list)) return []
+  if (list.length > findingsMax)
+    onGap?.(`evidence may be missing: ${findingsMax} of ${list.length} pieces were examined`)
+  return list.slice(0, findingsMax)
+}
+
+/** Returns what each reachable validator has kept. Throws `unreachable` if there are none. */
+async function keptByValidators(asked: AskedForEvidence, network: Digest): Promise<object[][]> {
   // one that is named gets all the time that a long list takes
   const limits = { replyBytesMax: replyBytes.long, ...(asked.http === undefined && { limitMs: silentMs }) }
   const answers = await Promise.allSettled(
@@ -100,9 +117,7 @@ async function keptByValidators(asked: AskedForEvidence, network: Digest): Promi
   const lists = answered(answers, asked)
   const failed = answers.find(answer => answer.status === 'rejected')
   if (lists.length === 0 && failed) throw failed.reason
-  // any of them may lie
-  const kept = lists.flatMap(list => (Array.isArray(list) ? list.slice(0, findingsMax) : []))
-  return kept.map(piece => fileOf(network, Object(piece)))
+  return lists.map(list => firstOf(list, asked).map(piece => fileOf(network, Object(piece))))
 }
 
 /** Returns the homes of the auditors in a network's directory, or the one in this directory. */
@@ -130,7 +145,7 @@ async function foundByAuditors(asked: AskedForEvidence, genesis: Genesis): Promi
       return ownService(identityOf(home), base, { limitMs: silentMs })<object[]>('GET', '/findings')
     }),
   )
-  return answered(answers, asked).flatMap(list => (Array.isArray(list) ? list.slice(0, findingsMax) : []))
+  return answered(answers, asked).flatMap(list => firstOf(list, asked))
 }
 
 async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<Piece[]> {
@@ -139,9 +154,15 @@ async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<P
     keptByValidators(asked, genesisHash(genesis)),
     foundByAuditors(asked, genesis),
   ])
-  const byId = new Map<Digest, Piece>()
-  for (const piece of [...kept, ...found].flatMap(given => weigh(given, genesis))) byId.set(piece.item.id, piece)
-  return [...byId.values()].sort((a, b) => a.item.id.localeCompare(b.item.id))
+  const weighAll = (files: readonly object[]): [Digest, Piece][] =>
+    files.flatMap(file => weigh(file, genesis)).map(piece => [piece.item.id, piece])
+  const told = kept.map(files => new Map(weighAll(files)))
+  // one of them is honest, unless the user has chosen whom to believe
+  const witnessesMin = asked.http === undefined ? faultsTolerated(genesis.validators.length) + 1 : 1
+  const byId = new Map([...told.flatMap(pieces => [...pieces]), ...weighAll(found)])
+  return [...byId.values()]
+    .filter(({ item }) => item.proved || told.filter(pieces => pieces.has(item.id)).length >= witnessesMin)
+    .sort((a, b) => a.item.id.localeCompare(b.item.id))
 }
 
 /** Returns all valid evidence without duplicates. Throws `unreachable` if no validator answers. */

@@ -9,6 +9,7 @@ interface Evidence {
   readonly guilty: string
   readonly role: string
   readonly charged: boolean
+  readonly proved: boolean
 }
 
 export function EvidenceView() {
@@ -21,14 +22,14 @@ export function EvidenceView() {
           {pieces.length > 0 && (
             <Table
               head={['evidence', 'who', 'did what', 'charged']}
-              rows={pieces.map(({ id, kind, guilty, role, charged }) => [
+              rows={pieces.map(({ id, kind, guilty, role, charged, proved }) => [
                 <a key="" href={`/evidence/${id}`}>
                   <Hex of={id} />
                 </a>,
                 <>
                   {role} {guilty.length > 40 ? <Hex of={guilty} /> : guilty}
                 </>,
-                kind.replaceAll('_', ' '),
+                `${kind.replaceAll('_', ' ')}${proved ? '' : ' (not proved)'}`,
                 charged ? 'yes' : '',
               ])}
             />
