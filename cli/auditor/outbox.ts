@@ -17,6 +17,7 @@ import { FieldReader } from '../shared/config.ts'
 import { type CallerIdentity, type Peer, replyBytes, signedCall } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { partsOf, sendParts } from '../shared/parts.ts'
+import { countTextMax } from '../shared/schemas.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { clockSkewMsMax } from '../shared/signed-http.ts'
 import type { Context } from './context.ts'
@@ -51,7 +52,7 @@ interface Redeemed {
 
 /** Reads milliseconds since 1970 from a bank's reply. Throws `malformed`. */
 const timeIn = (reply: unknown, name: string): number =>
-  new FieldReader(reply, "the bank's reply", 'malformed').integer(name, 0, Number.MAX_SAFE_INTEGER)
+  new FieldReader(reply, "the bank's reply", 'malformed').integer(name, 0, countTextMax)
 
 /** Reads what a bank says about each order. Throws `malformed`. */
 function resultsIn<Result>(reply: unknown): readonly Result[] {

@@ -155,6 +155,13 @@ it.for([restoreCopy, wipe])('stops for what a former bank has paid: %o', async l
   await expect(auditor.failed).rejects.toMatchObject(behind)
 })
 
+it('keeps no start of its bank that it could not ask about', async () => {
+  await auditor.outbox.askBanks()
+  vi.spyOn(world.bank, 'transfer').mockResolvedValueOnce({ results: [], balance: 0n, startedAt: 10 ** 15 })
+  await auditor.outbox.askBanks()
+  expect(auditor.context.money.bankStart('bank')).toBe(world.bank.startedAt)
+})
+
 it('goes on with its newest store when the bank is back', async () => {
   await buy(3n)
   await restartWithoutBank(asItIs)
@@ -256,6 +263,15 @@ describe('with a till as the only witness', () => {
     await expect(auditor.storeCheck.hear('kiosk', store.newestOf('auditor')!)).rejects.toMatchObject({
       code: 'stopped',
     })
+  })
+
+  it('stops although the till once got an authorization from the far future', async () => {
+    const sale = kiosk.till.sale((await buy(3n)).digest)
+    const ahead = { ...sale.authorization!.statement, time: Number.MAX_SAFE_INTEGER }
+    await kiosk.till.store.putStatus({ ...sale, authorization: signStatement(ahead, auditor.home.key) })
+    await buy(2n)
+    await restartWithoutBank(restoreCopy)
+    await expect(auditor.failed).rejects.toMatchObject(behind)
   })
 
   it('has a sale back that its lost store had dated ahead', async () => {

@@ -92,12 +92,12 @@ describe('news of members', () => {
     expect(begun[1]! - begun[0]!).toBeGreaterThan(1_450)
   })
 
-  it('has a till believe no loss at a time that is none', async () => {
+  it.each([1.5, 10 ** 15])('has a till believe no loss at %d, which it could not send back', async recoveredAt => {
     const auditor = await world.scriptedAuditor()
     await world.till('kiosk')
     const bringBack = vi.spyOn(Auditors.prototype, 'bringBack')
     onTestFinished(() => bringBack.mockRestore())
-    const told = vi.fn(() => ({ recoveredAt: 1.5 }))
+    const told = vi.fn(() => ({ recoveredAt }))
     Object.defineProperty(auditor, 'members', { get: told })
     await vi.waitUntil(() => told.mock.calls.length > 1, 20_000)
     expect(bringBack).not.toHaveBeenCalled()

@@ -14,6 +14,7 @@ import { longPollMsMin, signedCall } from './http.ts'
 import { CertificateChecks } from './identity.ts'
 import { authorityKinds, checkPage, MemberBook, pageMax } from './member-book.ts'
 import type { PartyLog } from './party-log.ts'
+import { countTextMax } from './schemas.ts'
 import { serviceNamed } from './services.ts'
 import type { PartyName } from './signed-http.ts'
 
@@ -130,18 +131,17 @@ export class MemberNews {
     if (loss !== '' && told.has('recoveredAt') && signer) {
       // after the records, which may admit the signer
       this.#memberChecks.check(signer.der, [role], Date.now())
-      await this.#hearLoss(name, told.raw('recoveredAt'))
+      await this.#hearLoss(name, told.integer('recoveredAt', 1, countTextMax))
     }
     return authorityKinds.some(kind => book.head(kind).number > known[kind].number)
   }
 
   /** A loss has the whole history read. A source can claim one with every reply, so it rests afterwards. */
-  async #hearLoss(name: string, recoveredAt: unknown): Promise<void> {
+  async #hearLoss(name: string, recoveredAt: number): Promise<void> {
     const losses = this.#options.losses!
-    if (!Number.isSafeInteger(recoveredAt) || Number(recoveredAt) <= 0 || recoveredAt === losses.of(name))
-      throw new MupibError('malformed', `${name} tells of a loss that is no news`)
+    if (recoveredAt === losses.of(name)) throw new MupibError('malformed', `${name} tells of a loss that is no news`)
     const begun = performance.now()
-    await losses.heard(name, Number(recoveredAt)).finally(() => {
+    await losses.heard(name, recoveredAt).finally(() => {
       const { factor, msMost } = this.#isOwn(name) ? lossRest : otherLossRest
       const restMs = Math.min(factor * (performance.now() - begun), msMost)
       return pause(restMs, undefined, { signal: this.#closing.signal }).catch(() => {})

@@ -11,6 +11,8 @@ export const time = { type: 'string', format: 'date-time' } as const
 export const count = { type: 'integer', minimum: 0 } as const
 /** A count in a query, where everything is text. */
 export const countText = { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } as const
+/** The largest that `countText` allows. Whoever keeps another party's number to send it back must take no larger one. */
+export const countTextMax = 10 ** 15 - 1
 export const text = { type: 'string' } as const
 export const number = { type: 'integer', minimum: 1 } as const
 
