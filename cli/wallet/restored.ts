@@ -108,7 +108,9 @@ export async function checkRestored(
 ): Promise<OwnToken[]> {
   const unchecked = book.tokensIn('unchecked')
   if (unchecked.length === 0) return []
-  const surely = restoredAt + home.genesis.timing.paymentMs
+  const { paymentMs, driftMs } = home.genesis.timing
+  // deadlines end by the auditor's clock
+  const surely = restoredAt + paymentMs + driftMs
   if (Date.now() <= surely)
     throw new MupibError('too_early', `payments from before the restore may run until ${isoTime(surely)}`, {
       hint: 'mupib user recover after that; until then these tokens pay for nothing',
@@ -131,7 +133,7 @@ export async function checkRestored(
   if (free.length + used.length > 0) await book.apply({ type: 'check', free, used })
   if (atAuditor.some((state, at) => state === 'unsure' && atBank[at] === 'unknown'))
     throw new MupibError('too_early', `${home.own.auditor} may still hear of payments that its store lacks`, {
-      hint: `mupib user recover again in ${Math.ceil(home.genesis.timing.paymentMs / 1_000)} s, or when the auditor's bank is back`,
+      hint: `mupib user recover again in ${Math.ceil(paymentMs / 1_000)} s, or when the auditor's bank is back`,
     })
   return unused.filter(token => stranded.has(tokenName(token)))
 }

@@ -789,6 +789,20 @@ describe('a restored wallet', () => {
     expect((await restored.pay(newspaper())).entry.state).toBe('delivered')
   })
 
+  it('waits for payments from before also by a clock that is behind', async () => {
+    const { world } = await setUp({ paymentMs: 500, driftMs: 5_000 })
+    const wallet = await world.wallet('alice', 1)
+    await wallet.withdraw(1)
+    const [file, folder] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'restored')]
+    await backUp(wallet, file, undefined)
+    await restoreWallet(file, folder, world.net.dir, undefined)
+    const restored = await world.openWallet(folder)
+    const clock = vi.spyOn(Date, 'now').mockReturnValue(restored.restoration!.restoredAt + 5_500)
+    await expect(restored.checkRestored().finally(() => clock.mockRestore())).rejects.toMatchObject({
+      code: 'too_early',
+    })
+  })
+
   it('settles what was open when it was backed up, and has what comes free by that checked', async () => {
     const { world, auditor } = await setUp({ paymentMs: 500 })
     const kiosk = await world.till('kiosk')
