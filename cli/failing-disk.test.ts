@@ -104,15 +104,16 @@ it('the authority needs no hard links, and still replaces no key', async () => {
   expect(fs.readdirSync(out)).toEqual(['certificate.pem', 'key.json'])
 })
 
-it('a deposit names its reference', async () => {
-  await (await world.wallet('alice', 1)).close()
-  const http = world.urlOf('bank')
-  writeRunFile(join(dir, 'bank', 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
-  vi.spyOn(Bank.prototype, 'deposit').mockRejectedValue(diskFull)
-  expect((await run('bank', 'deposit', 'alice', '5', '--dir', dir)).errors).toMatch(
-    /disk_full.*--reference [0-9a-f-]{36}/,
-  )
-})
+it.each([diskFull, new MupibError('rate_limited', 'busy')])(
+  'a deposit names its reference after $code',
+  async failure => {
+    await (await world.wallet('alice', 1)).close()
+    const http = world.urlOf('bank')
+    writeRunFile(join(dir, 'bank', 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
+    vi.spyOn(Bank.prototype, 'deposit').mockRejectedValue(failure)
+    expect((await run('bank', 'deposit', 'alice', '5', '--dir', dir)).errors).toMatch(/--reference [0-9a-f-]{36}/)
+  },
+)
 
 it('a withdrawal whose tokens were not stored says how to get them', async () => {
   await (await world.wallet('alice', 5)).close()

@@ -1,33 +1,36 @@
 // Somebody without a key stands between a caller and a service, answers for the service, and lets the request through
 // all the same. No such answer may count as a refusal.
 import { once } from 'node:events'
+import { rmSync } from 'node:fs'
 import * as http from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { issueCertificate } from '../proto/issuing.ts'
 import { keyOf } from '../proto/testing/fixtures.ts'
 import { openChannel, showChannels } from './channel/operations.ts'
 import { certificateToText } from './shared/identity.ts'
 import { openAccount, revoke } from './testing/bank.ts'
+import { keepCopy, restoreCopy } from './testing/homes.ts'
 import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 
 let world: PartyWorld
 beforeEach(async () => {
-  world = await PartyWorld.start()
+  world = await PartyWorld.start([], { idleMs: 100 })
 })
 afterEach(() => world.close())
 
 type Forge = (response: http.ServerResponse, request: http.IncomingMessage) => void
 
-/** Forges the answer to the first POST of a path. Returns a function that delivers that request. */
-async function standBefore(name: string, path: string, forge: Forge): Promise<() => Promise<unknown>> {
+/** Forges the answer to the first POST of a path. Returns a function that delivers that request and returns the reply. */
+async function standBefore(name: string, path: string, forge: Forge): Promise<(to?: string) => Promise<string>> {
   const service = world.urlOf(name)
-  let held: (() => Promise<http.IncomingMessage>) | undefined
+  let held: ((to: string) => Promise<http.IncomingMessage>) | undefined
   const server = http.createServer(async (request, response) => {
     const { method, url, headers } = request
     const body = Buffer.concat(await request.toArray())
-    const deliver = async (): Promise<http.IncomingMessage> =>
-      (await once(http.request(`${service}${url}`, { method, headers, agent: false }).end(body), 'response'))[0]
+    const deliver = async (to = service): Promise<http.IncomingMessage> =>
+      (await once(http.request(`${to}${url}`, { method, headers, agent: false }).end(body), 'response'))[0]
     if (!held && method === 'POST' && url!.startsWith(path)) {
       held = deliver
       return forge(response, request)
@@ -41,7 +44,7 @@ async function standBefore(name: string, path: string, forge: Forge): Promise<()
   await once(server.listen(0, '127.0.0.1'), 'listening')
   world.onClose(async () => server.close().closeAllConnections())
   world.address(name, `http://127.0.0.1:${(server.address() as AddressInfo).port}`)
-  return async () => (await held!()).toArray()
+  return async (to = service) => text(await held!(to))
 }
 
 const showing = (response: http.ServerResponse, certificate: string): void =>
@@ -98,4 +101,23 @@ it.each<[string, Forge]>([
   await deliver()
   await wallet.recover()
   expect([world.moneyOf(wallet), wallet.balance().tokens]).toEqual([50n, 50])
+})
+
+it.each([
+  ['has recovered', (store: string) => rmSync(store, { recursive: true }), true],
+  ['is an old copy', restoreCopy, false],
+])('an auditor that %s does not decline an approved payment for a recorded request', async (_, lose, recover) => {
+  await world.auditor(100)
+  await world.restartAuditor(keepCopy)
+  const replay = await standBefore('auditor', '/payments', response => void response.writeHead(502).end())
+  // without an account the vendor is not paid, so the bank knows nothing of the sale
+  const kiosk = await world.till('kiosk')
+  const wallet = await world.wallet('alice', 5)
+  await wallet.withdraw(5)
+  const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'tea', price: 5n, deadlineMs: 20_000 })
+  expect(entry.state).toBe('delivered')
+  await kiosk.stop()
+  await world.restartAuditor(lose, recover)
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(entry.payment.details.deadline + 1)
+  expect(await replay(world.urlOf('auditor')).finally(() => clock.mockRestore())).toMatch(/before the auditor started/)
 })

@@ -48,6 +48,7 @@ export class Context {
   /** What customers may have added to the ledger. */
   readonly shares: LedgerShares
   readonly salesWindow: SalesWindow
+  readonly #begun = performance.now()
   readonly #failure = withResolvers<never>()
   /** Rejects if the auditor cannot continue. */
   readonly failed = this.#failure.promise
@@ -87,6 +88,11 @@ export class Context {
   /** Resolves once everything written so far is on disk, so that it can be read there as well. */
   written(): Promise<void> {
     return this.#lastWrite
+  }
+
+  /** In milliseconds since 1970, by the clock as it is now: it may have been wrong then. */
+  get startedAt(): number {
+    return Date.now() - (performance.now() - this.#begun)
   }
 
   get hasFailed(): boolean {

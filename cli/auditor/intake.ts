@@ -116,6 +116,7 @@ export class Intake {
     if (!verifyPayload(digest, payment.holder, payment.signature))
       return this.#turnAway('forged_holder_signature', digest, presented, vendor)
     if (!lost?.approval) this.#checkNew(payment)
+    if (lost && !lost.approval) this.#checkAskedAgain(presented)
     // a revoked certificate may have been issued in error, and must not block the keys that it claims to replace
     if (!this.#context.home.members.isDead(user.facts.fingerprint)) this.#parts.queues.introduce(user)
     if (lost) this.#lost.take(digest, lost, presented, this.#keptOf(presented, vendor), vendor)
@@ -192,11 +193,23 @@ export class Intake {
       })
   }
 
+  /**
+   * Throws `too_early` for a request from before this start. Anybody may have recorded it, and its vendor may hold an approval by
+   * now, from a store that is lost. A vendor that has none asks again.
+   */
+  #checkAskedAgain({ askedAt = Date.now() }: Presented): void {
+    if (askedAt < this.#context.startedAt)
+      throw new MupibError('too_early', 'the request is from before the auditor started', { hint: 'ask again' })
+  }
+
   #take(digest: Digest, presented: Presented, vendor: Certificate): void {
     const { payment } = presented
     const { store, home } = this.#context
     const facts = factsOf(payment, home.members)
-    if (timeRefusal(facts, Date.now())) this.#checkUnanswered(payment)
+    if (timeRefusal(facts, Date.now())) {
+      this.#checkUnanswered(payment)
+      this.#checkAskedAgain(presented)
+    }
     const { findings, authorizations, queues } = this.#parts
     const kept = this.#keptOf(presented, vendor)
     const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }

@@ -23,6 +23,8 @@ export interface Presented extends UserPayment {
   readonly presentation: SignedStatement<Presentation>
   /** What this auditor had signed about it, as the vendor shows it: only a store that is lost need be told. */
   readonly shown?: { readonly authorization?: unknown; readonly transfer?: unknown }
+  /** When the vendor signed the request that brought it, in milliseconds since 1970. */
+  readonly askedAt?: number
 }
 
 /** A payment as it was presented. Certificates in DER. */

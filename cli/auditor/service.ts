@@ -59,9 +59,10 @@ function addPartyRoutes(server: FastifyInstance, auditor: Auditor, operations: A
     '/payments',
     { config: { access: ['vendor'], work: body => workOfEach(body, auditor.checks) }, bodyLimit: bodyLimits.payment },
     request =>
-      answerEach(request.body, async payment =>
-        toldJson(auditor, await intake.present(presentedOf(auditor, payment), callerOf(request))),
-      ),
+      answerEach(request.body, async payment => {
+        const presented = { ...presentedOf(auditor, payment), askedAt: request.signed!.facts.time }
+        return toldJson(auditor, await intake.present(presented, callerOf(request)))
+      }),
   )
   // tells a wallet whether its store is an old copy, before it signs anything
   server.get('/payments/newest', { config: { access: ['user'] } }, async request => ({

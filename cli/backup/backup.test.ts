@@ -87,9 +87,9 @@ it('copies a bank that is busy, and the copy starts as it is', async () => {
   })
   expect(fs.readdirSync(folder).filter(name => name.includes('copy'))).toEqual([operators])
   expect(fs.readdirSync(path.dirname(place))).toEqual(['monday'])
-  // nobody would remove the copy for a backup that was interrupted meanwhile
+  // a request that is repeated after the backup has ended
   const { pid: ended } = spawnSync(process.execPath, ['--version'])
-  await bank.call('POST', '/copies', { process: ended })
+  await expect(bank.call('POST', '/copies', { process: ended })).rejects.toMatchObject({ code: 'not_found' })
   expect(fs.readdirSync(folder)).not.toContain(`store.mupib-copy-${ended}`)
   // a request that is repeated on the network finds the copy that is being read
   await bank.call('POST', '/copies', { process: process.pid })

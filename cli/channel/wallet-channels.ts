@@ -140,7 +140,7 @@ export class WalletChannels {
       const { code, message, hint, fields } = toMupibError(error)
       // once the ledger has opened it, an error is only the vendor's word
       if (neverOpened.includes(code) && !this.store.certified(channel)) await this.store.drop(channel)
-      if (code !== 'rate_limited' && !isOutcomeUnknown(code)) throw error
+      if (!isOutcomeUnknown(code)) throw error
       // the same command again would open a second channel
       const what = code === 'stopped' ? 'the opening was interrupted' : message
       throw new MupibError(code, `${what}, and the bank may hold the money`, {

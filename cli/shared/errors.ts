@@ -25,9 +25,9 @@ const unreachableCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['unreachabl
 /** Codes by which a service admits a fault of its own. */
 export const ownFaults: readonly ErrorCode[] = ['bug', 'store_corrupt', 'store_write_failed', 'disk_full']
 
-/** Returns whether work that ends with this error may have had its effect all the same. */
+/** Returns whether work that ends with this error may have had its effect all the same. `rate_limited` may answer a copy of the request. */
 export const isOutcomeUnknown = (code: ErrorCode): boolean =>
-  unreachableCodes.has(code) || code === 'stopped' || ownFaults.includes(code)
+  unreachableCodes.has(code) || code === 'stopped' || code === 'rate_limited' || ownFaults.includes(code)
 
 /** Returns the exit code for an error. An error without a code is a bug. */
 export function exitCodeOf(error: unknown): number {

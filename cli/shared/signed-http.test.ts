@@ -14,7 +14,7 @@ import { ownService, signedCall } from './http.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
 import { Members } from './members.ts'
 import { callerOf, createServer } from './server.ts'
-import { signRequest, verifyReply } from './signed-http.ts'
+import { announcedBytes, signRequest, verifyReply } from './signed-http.ts'
 
 const network = digestOfName('network')
 const dayMs = 86_400_000
@@ -127,6 +127,11 @@ describe('a signed request', () => {
     expect(await tampered({ headers: { [`mupib-${proof}`]: 'x' } })).toBe('bad_signature')
     expect(received).toBe(before)
     expect(await tampered({})).toBe('answered')
+  })
+
+  it('has one way to write its length, because no signature covers that', () => {
+    expect(announcedBytes({ 'content-length': '0' })).toBe(0)
+    expect(() => announcedBytes({ 'content-length': '00' })).toThrow(expect.objectContaining({ code: 'bad_input' }))
   })
 
   it('is refused without a signature, of a wrong role, and with a certificate that is dead, over, or of another root', async () => {

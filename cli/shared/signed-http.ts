@@ -167,7 +167,8 @@ export const isSigned = (headers: Headers): boolean =>
 /** Returns the length of the body that a request announces. Throws `bad_input` if it does not. */
 export function announcedBytes(headers: Headers): number {
   const length = headers['content-length'] ?? '0'
-  if (headers['transfer-encoding'] === undefined && /^\d{1,15}$/.test(String(length))) return Number(length)
+  // "00" has the signature of "0", and would get a signed refusal from Fastify
+  if (headers['transfer-encoding'] === undefined && /^(0|[1-9]\d{0,14})$/.test(String(length))) return Number(length)
   throw new MupibError('bad_input', 'a request says how long its body is', { field: 'content-length' })
 }
 

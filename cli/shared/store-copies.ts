@@ -9,6 +9,7 @@ import type { PartyHome, ServiceHome } from './actor-home.ts'
 import { FieldReader } from './config.ts'
 import { statOf } from './files.ts'
 import { removeAbandoned } from './own-folders.ts'
+import { isAlive } from './run-file.ts'
 
 type Stores = Pick<PartyHome, 'dir' | 'role' | 'store' | 'network'>
 
@@ -37,8 +38,11 @@ export function addCopyRoute(server: FastifyInstance, home: ServiceHome): void {
   removeLeft()
   server.post('/copies', async request => {
     const fields = new FieldReader(request.body, 'the copy', 'bad_input')
-    const folder = copyFolder(home, fields.integer('process', 1, 2 ** 31 - 1))
+    const process = fields.integer('process', 1, 2 ** 31 - 1)
     fields.end()
+    // or each replay of the request would copy the store again
+    if (!isAlive(process)) throw new MupibError('not_found', `no process ${process} waits for a copy on this machine`)
+    const folder = copyFolder(home, process)
     removeLeft()
     // a repeat of the request must not touch what the backup is reading
     if (statOf(folder)) throw new MupibError('conflict', `${folder} is there already`)
