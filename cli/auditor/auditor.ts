@@ -215,6 +215,8 @@ async function openParts(context: Context, client: LedgerClient, database: Datab
   const members = await MemberBook.open(context.home.members, database)
   const follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
   try {
+    // transfers name it, and none could be taken back
+    context.home.members.named('bank', context.home.own.bank)
     return { members, follower, ...(await openOnLedger(context, client)) }
   } catch (error) {
     // whatever follows the ledger ends before its client

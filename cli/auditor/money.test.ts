@@ -77,11 +77,11 @@ describe('trust', () => {
       { block: 2, beta: 3, gamma: 3, blockSize: 7, auditor: 'auditor-2' },
       { block: 3, beta: 0, blockSize: 7, auditor: 'auditor' },
     ])
-    // a third auditor that joins later and has other terms
+    // one that recovers with other terms in its config keeps those that it has signed for this user
     await two.close()
     opened.splice(opened.indexOf(two), 1)
     const later = await open({ trust: { w0: 10, model: 'pessimistic' } }, 'auditor-2')
-    expect(trustJson(later, user.key)).toMatchObject({ gamma: 3, blocks: 3, model: 'pessimistic' })
+    expect(trustJson(later, user.key)).toMatchObject({ gamma: 3, blocks: 3, model: 'neutral' })
     const file = path.join(world.net.dir, 'trust.json')
     const trust = await trustFileJson(one, user.key)
     const write = (changed: object = {}) => fs.writeFileSync(file, JSON.stringify({ ...trust, ...changed }))

@@ -84,11 +84,14 @@ export class TrustBook {
   /** Returns the trust that follows from the blocks of this key alone. */
   #folded(user: string): KeptTrust {
     const known = this.#trustStates.get(user)
-    if (known) return known
+    // The terms change with the config for users without an own block, and when a recovery finds the first one.
+    const terms = this.#termsOf(user)
+    if (known && sameTerms(known.terms, terms)) return known
     const kept = this.#context.trust.trustState(user)
+    // steps can be read again only once they are on disk
+    if (known && known.sequence !== kept?.sequence) return known
     if (!kept) return this.#newTrustState(user)
-    // the auditor's terms may have changed for users without an own block
-    const trustState = sameTerms(kept.terms, this.#termsOf(user)) ? kept : this.#foldAgain(user, kept.sequence)
+    const trustState = sameTerms(kept.terms, terms) ? kept : this.#foldAgain(user, kept.sequence)
     this.#trustStates.set(user, trustState)
     return trustState
   }

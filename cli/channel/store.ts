@@ -39,6 +39,8 @@ export interface StoredChannel {
   readonly terms: ChannelTerms
   /** A client's secrets, or a vendor's signature on the terms. */
   readonly own: Uint8Array
+  /** At a vendor, the stamp of the goods for which it accepted the channel. Earlier versions kept none. */
+  readonly goods?: Digest | undefined
 }
 
 /** A channel's status, with the ledger's answer that proves it. */
@@ -66,9 +68,10 @@ export class ChannelStore {
   }
 
   /** Stores a channel before anything about it is signed. */
-  create({ channel, terms, own }: StoredChannel): Promise<void> {
-    const value = new Writer(1024).bytes(own).fixed(encodeTerms(terms), encodeTerms(terms).length).finish()
-    return this.database.write([put(actorKey(actorPrefixes.channel, channel), value)], { sync: true })
+  create({ channel, terms, own, goods }: StoredChannel): Promise<void> {
+    const value = new Writer(1024).bytes(own).fixed(encodeTerms(terms), encodeTerms(terms).length)
+    if (goods) value.digest(goods)
+    return this.database.write([put(actorKey(actorPrefixes.channel, channel), value.finish())], { sync: true })
   }
 
   channel(channel: Digest): StoredChannel | undefined {
@@ -76,7 +79,8 @@ export class ChannelStore {
     if (!value) return undefined
     const reader = new Reader(value)
     const own = reader.bytes(ownBytesMax)
-    return { channel, own, terms: readTerms(reader) }
+    const terms = readTerms(reader)
+    return { channel, own, terms, goods: reader.remaining > 0 ? reader.digest() : undefined }
   }
 
   channels(): Promise<Digest[]> {

@@ -294,7 +294,7 @@ export class ChannelVendor {
    * Signs the terms of a channel that this vendor wants, and stores them before anybody gets the signature. The same
    * terms always get the same signature. Throws `channel_terms`, `bad_signature`.
    */
-  async accept(terms: ChannelTerms, client: Uint8Array): Promise<Uint8Array> {
+  async accept(terms: ChannelTerms, client: Uint8Array, goods?: Digest): Promise<Uint8Array> {
     const { key, store } = this.#options
     const channel = channelDigest(terms)
     const fault = termsFault(terms)
@@ -309,7 +309,7 @@ export class ChannelVendor {
     if (!lockSuite(terms.suite).verifier(terms.channelKey))
       throw new MupibError('channel_terms', 'this channel key is none', { field: 'channelKey' })
     const own = signChannel(channel, 'vendor', key)
-    await store.create({ channel, terms, own })
+    await store.create({ channel, terms, own, goods })
     return own
   }
 

@@ -383,6 +383,15 @@ describe('a channel of a wallet', () => {
     expect(await pair.pay(1)).toMatchObject({ served: 1 })
   })
 
+  it('has no window that keeps its vendor waiting for more than an hour', async () => {
+    const { whose } = await Pair.start()
+    const terms = { vendor: 'kiosk', suite: 'schnorr', expiresInMs: 3_600_000, windowMs: 3_600_001 } as const
+    await expect(openChannel(whose, terms)).rejects.toMatchObject({
+      code: 'channel_terms',
+      fields: { field: 'windowMs' },
+    })
+  })
+
   it('is shown as lapsed once it is too late to open its draft', async () => {
     const pair = await Pair.start()
     vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))

@@ -30,8 +30,8 @@ function servicesIn(file: string): Record<string, unknown> {
 /** Finds a service by its name. Throws `unreachable` if its address is unknown, `bad_config` if the file is damaged. */
 export function serviceNamed(servicesFile: string, name: string, role: Role): Peer {
   const base = servicesIn(servicesFile)[name]
-  if (typeof base === 'string' && /^https?:\/\//.test(base)) return { base, name, role }
+  if (typeof base === 'string' && /^https?:\/\/[^/]+\/?$/.test(base) && URL.canParse(base)) return { base, name, role }
   throw new MupibError('unreachable', `no address of the ${role} ${name} is known`, {
-    hint: `is it running? its address belongs into ${servicesFile}`,
+    hint: `is it running? its address belongs into ${servicesFile}, as http://HOST:PORT without a path`,
   })
 }

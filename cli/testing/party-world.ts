@@ -3,6 +3,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import type { FastifyInstance } from 'fastify'
+import { abandon } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -28,8 +29,9 @@ import {
 } from '../shared/payment.ts'
 import { bodyLimits, callerOf, createServer } from '../shared/server.ts'
 import { answerEach } from '../shared/together.ts'
-import { VendorChannels } from '../vendor/channels.ts'
+import type { VendorChannels } from '../vendor/channels.ts'
 import { openVendorHome } from '../vendor/home.ts'
+import { openChannels } from '../vendor/serve.ts'
 import { createVendorServer } from '../vendor/service.ts'
 import { Till } from '../vendor/till.ts'
 import { openWalletHome } from '../wallet/home.ts'
@@ -242,10 +244,9 @@ export class PartyWorld extends BankWorld {
   async openTill(folder: string, database?: Database): Promise<ServedTill> {
     const home = openVendorHome(folder)
     const till = await Till.open({ home, ...(database ? { database } : {}) })
+    const channels = await openChannels(home).catch(error => abandon(error, till))
     till.failed.catch(() => {})
     const checks = new CertificateChecks(home.roots)
-    const settings = home.own.channels
-    const channels = settings && (await VendorChannels.open({ home, settings }))
     const server = createVendorServer(till, { identity: identityOf(home), checks }, channels)
     const url = await this.serve(home.name, server)
     let stopped: Promise<void> | undefined
