@@ -79,7 +79,7 @@ export class Intake {
     this.#formerChecks = new CertificateChecks(context.home.roots)
     parts.authorizations.onDeclined(digest => {
       const payment = context.store.payments.presented(digest)?.payment
-      if (payment) this.#unpaid.count(this.#senderOf(payment), payment.tokens.length)
+      if (payment) this.#unpaid.count(this.#senderOf(payment), payment.tokens)
     })
   }
 
@@ -268,7 +268,7 @@ export class Intake {
           hint: `ask again after ${isoTime(until)}`,
         })
       const answer = isLost ? ({ answer: 'declined', reason: storeLost } as const) : ({ answer: 'not_queued' } as const)
-      this.#unpaid.count(toHex(payment.holder), 0)
+      this.#unpaid.count(toHex(payment.holder), [])
       await this.#context.write([this.#parts.authorizations.rule(digest, answer)])
     }
     return (await this.#parts.authorizations.told(digest))!

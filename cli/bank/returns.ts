@@ -34,9 +34,6 @@ export interface Returned {
 
 type SignedReturn = ReturnType<typeof checkReturn>
 
-/** A token in a record. */
-const tokenBytes = 70
-
 /** Returns whether the ledger took a token back. */
 const isTaken = ({ verdict, use }: TokenVerdict): boolean => verdict === '11' && use === 'consumed'
 
@@ -120,7 +117,7 @@ export class Returns {
 
   async #make(payment: SignedReturn, payload: Digest): Promise<number> {
     const { home, tokens, records, shares } = this.#context
-    shares.take(toHex(payment.holder), payment.tokens.length * tokenBytes)
+    shares.check(toHex(payment.holder))
     const { number, previous } = this.#records.next('return')
     const { groups, transactions } = layOutTokens([payment])
     const heading = { network: home.network, signer: home.fingerprint, number, previous }
@@ -128,6 +125,7 @@ export class Returns {
       { kind: 'return', ...heading, user: payment.holder, groups, payment: transactions[0]! },
       home.key,
     )
+    shares.count(toHex(payment.holder), record.bytes.length)
     await this.#context.write([records.putRecord(record), tokens.putReturnOf(payload, number)])
     this.#records.append('return', record)
     return number

@@ -47,8 +47,8 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
       await bank.takeBack(returnWith(net.ledger.network, key, tokens))
     })
   }
-  expect(await greedy('alice')).toEqual(['rate_limited', 9])
-  expect(await greedy('bob')).toEqual(['rate_limited', 5])
+  expect(await greedy('alice')).toEqual(['rate_limited', 8])
+  expect(await greedy('bob')).toEqual(['rate_limited', 4])
 
   const [client, vendor] = [userKey('carol'), userKey('shop')]
   await openAccount(bank, net, 'user', 'carol', 10, client)

@@ -81,7 +81,7 @@ export function weighNextRefusal(): void {
   const { count } = UnpaidStorage.prototype
   const spy = vi.spyOn(UnpaidStorage.prototype, 'count').mockImplementation(function (this: UnpaidStorage, user) {
     spy.mockRestore()
-    count.call(this, user, 1_000_000)
+    count.call(this, user, Array(400_000).fill({}))
   })
 }
 
