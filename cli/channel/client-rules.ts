@@ -4,7 +4,7 @@
 // CC2 Payment i is made only if at most `ahead` - 1 earlier units are still unserved. With `ahead` 1 the client risks
 //    at most one unit, and each payment acknowledges the service before it.
 // CC3 After every connection the client reports what it has paid and received, the vendor what it holds, and the
-//    client sends what is missing. If the vendor shows a word of the chain beyond what the client's store knows of,
+//    client sends what is missing, as fast as the vendor serves it. If the vendor shows a word of the chain beyond what the client's store knows of,
 //    the store is an old copy, and nothing is ever signed in this channel again. So after every start, the client
 //    waits for the vendor's answer before it pays.
 // CC4 Service is accepted in order and only if paid for. Repeated units are dropped.
@@ -30,7 +30,7 @@ import type { ChannelTerms } from '../../proto/channel/terms.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { SignatureCheck, SigningKey } from '../../proto/keys.ts'
 import type { LockKey } from '../../proto/locks/lock-suite.ts'
-import { isExpired } from './limits.ts'
+import { channelLimits, isExpired } from './limits.ts'
 import type { ChannelRefusal, ClientMessage, VendorMessage } from './messages.ts'
 
 /** What does not change during a channel. */
@@ -68,6 +68,8 @@ export interface ClientState {
   readonly isAnswered: boolean
   /** True once it has done so on any connection, without showing the store to be an old copy. */
   readonly isCurrent: boolean
+  /** The first payment that the vendor lacks and that has not been sent on this connection. Later ones wait for it. */
+  readonly unsent?: number | undefined
 }
 
 /** Why the client does not pay or close now, although nothing is wrong. */
@@ -181,7 +183,7 @@ function pay(context: ClientContext, state: ClientState, item: Digest, now: numb
     effects: [
       { type: 'persist', payment, served: state.served, phase: state.phase },
       // until the vendor answers `hello`, its index is unknown; the missing payments are sent then (CC3)
-      ...(state.isAnswered ? [{ type: 'send', message: { type: 'payment', payment } } as const] : []),
+      ...(isCaughtUp(state) ? [{ type: 'send', message: { type: 'payment', payment } } as const] : []),
       { type: 'paid', index },
     ],
   }
@@ -201,7 +203,7 @@ function receive(context: ClientContext, state: ClientState, message: VendorMess
     case 'held':
       return held(context, state, message.index, message.word)
     case 'served':
-      return served(state, message.index, message.content)
+      return served(context, state, message.index, message.content)
     case 'refused':
       // the ledger's answer has not reached the vendor yet; it cuts the stream, and the next one starts with `hello`
       return message.reason === 'not_open' ? still(state) : still(state, { type: 'fault', reason: message.reason })
@@ -221,15 +223,27 @@ function held(context: ClientContext, state: ClientState, index: number, word: U
   }
   // otherwise a few bytes, sent over and over, would have the client read and send all its payments each time
   if (state.isAnswered) return still(state)
-  const effects: ClientEffect[] = []
-  if (index < state.made) effects.push({ type: 'resend', from: index + 1, to: state.made })
-  if (state.phase === 'closing') effects.push({ type: 'send', message: closeMessage(context, state) })
-  return still({ ...state, isAnswered: true, isCurrent: true }, ...effects)
+  return resend(context, { ...state, isAnswered: true, isCurrent: true, unsent: index + 1 }, index)
 }
 
-function served(state: ClientState, index: number, content: Uint8Array): ClientStep {
+const isCaughtUp = ({ isAnswered, unsent }: ClientState): boolean => isAnswered && unsent === undefined
+
+/**
+ * Sends the next of the payments that a vendor lacks, now that it holds those up to `index`, and after the last a close that
+ * has waited. A vendor with an old store may lack more than a stream takes at once.
+ */
+function resend(context: ClientContext, state: ClientState, index: number): ClientStep {
+  const { unsent: from, made, phase } = state
+  if (from === undefined || !state.isAnswered) return still(state)
+  const to = Math.max(from - 1, Math.min(made, index + channelLimits.resentPayments))
+  const effects: ClientEffect[] = from <= to ? [{ type: 'resend', from, to }] : []
+  if (to === made && phase === 'closing') effects.push({ type: 'send', message: closeMessage(context, state) })
+  return still({ ...state, unsent: to < made ? to + 1 : undefined }, ...effects)
+}
+
+function served(context: ClientContext, state: ClientState, index: number, content: Uint8Array): ClientStep {
   if (index > state.made) return still(state, { type: 'fault', reason: 'served_unpaid' })
-  if (index <= state.served) return still(state)
+  if (index <= state.served) return resend(context, state, index)
   if (index > state.served + 1) return still(state, { type: 'fault', reason: 'served_out_of_order' })
   return still({ ...state, served: index }, { type: 'content', index, content })
 }
@@ -247,7 +261,7 @@ function close(context: ClientContext, state: ClientState): ClientStep {
   return still(
     closing,
     { type: 'persist', served: state.served, phase: 'closing' },
-    ...(state.isAnswered ? [{ type: 'send', message: closeMessage(context, closing) } as const] : []),
+    ...(isCaughtUp(state) ? [{ type: 'send', message: closeMessage(context, closing) } as const] : []),
   )
 }
 

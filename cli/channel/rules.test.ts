@@ -30,6 +30,7 @@ import {
   startPayment,
   stepClient,
 } from './client-rules.ts'
+import { channelLimits } from './limits.ts'
 import { type ClientMessage, decodeClientMessage, decodeVendorMessage, type VendorMessage } from './messages.ts'
 import { newVendor, stepVendor, type VendorEffect, type VendorEvent, type VendorState } from './vendor-rules.ts'
 
@@ -192,6 +193,19 @@ describe('a client', () => {
     const pair = pairOf().pay(3)
     const message = { type: 'held', index: 0, word: pair.clientStored[0]!.word } as const
     expect(pair.tellClient({ type: 'received', message })).toEqual([])
+  })
+
+  it('sends a vendor that has lost many payments only so many at a time, and its close after the last (CC3)', () => {
+    const count = 2 * channelLimits.resentPayments + 10
+    const pair = pairOf({ suite: 'xor', paymentsMax: count }).pay(count)
+    pair.isCut = true
+    pair.tellClient({ type: 'close' })
+    pair.vendor = newVendor
+    pair.channel.stored.clear()
+    const resent = pair.connect().effects.filter(effect => effect.type === 'resend')
+    expect(resent[0]).toMatchObject({ from: 1, to: channelLimits.resentPayments })
+    expect(resent.reduce((sum, { from, to }) => sum + to - from + 1, 0)).toBe(count)
+    expect([pair.faults(), pair.claim()]).toMatchObject([[], { form: 'joint', index: count }])
   })
 
   it('pays nothing after a start until the vendor has answered (CC3)', () => {
