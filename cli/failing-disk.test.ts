@@ -81,6 +81,14 @@ it.each([
   for (const name of names) expect(keysIssuedTo(name)).toHaveLength(1)
 })
 
+it('authority issue certifies no key that somebody has planted', async () => {
+  const out = join(dir, 'planted')
+  fs.mkdirSync(out)
+  writeKeyFile(join(out, 'key.json'), seedOfName('thief'))
+  const { errors } = await run('authority', 'issue', 'bo', '--role', 'user', '--out', out, '--dir', dir)
+  expect([errors, keysIssuedTo('bo')]).toEqual([expect.stringContaining('is there already'), []])
+})
+
 it('user restore can be repeated', async () => {
   const file = join(dir, 'backup.json')
   await backUp(await world.wallet('alice', 1), file, undefined)

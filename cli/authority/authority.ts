@@ -13,7 +13,7 @@ import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName, type Role } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
-import { createKeyFile, parsePublicKey, statOf, writeAtomic } from '../shared/files.ts'
+import { createKeyFile, parsePublicKey, removeFile, statOf, writeAtomic } from '../shared/files.ts'
 import { type Decision, type Request, type Waiting, withLedger } from './decide.ts'
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
 import { admittedFor, knownMembers, memberNamed } from './members.ts'
@@ -245,10 +245,14 @@ export interface IssueOptions {
   readonly days: number
 }
 
-/** Returns the key of a folder in which an interrupted `issue` has left nothing else. It may have replaced the earlier ones already. */
-function keyLeftIn(folder: string): Uint8Array | undefined {
+/**
+ * Returns the key that an interrupted `issue` has registered, and left alone in a folder: it has replaced the earlier ones.
+ * Any other key there may have been planted.
+ */
+function keyLeftIn(folder: string, isIssued: (key: Uint8Array) => boolean): Uint8Array | undefined {
   const names = statOf(folder) ? readdirSync(folder).filter(name => !name.endsWith('.tmp')) : []
-  return names.join() === 'key.json' ? readIdentity(join(folder, 'key.json')).key.publicKey : undefined
+  const key = names.join() === 'key.json' ? readIdentity(join(folder, 'key.json')).key.publicKey : undefined
+  return key && isIssued(key) ? key : undefined
 }
 
 /**
@@ -277,7 +281,8 @@ export async function issue(
     })
   const keyFile = join(out, 'key.json')
   const certificateFile = join(out, 'certificate.pem')
-  const given = publicKey === undefined ? keyLeftIn(out) : parsePublicKey(publicKey, '--public-key')
+  const isIssued = (key: Uint8Array): boolean => issuedFor(home, role, name, key).length > 0
+  const given = publicKey === undefined ? keyLeftIn(out, isIssued) : parsePublicKey(publicKey, '--public-key')
   for (const file of given ? [certificateFile] : [keyFile, certificateFile])
     if (statOf(file))
       throw new MupibError('usage', `${file} is there already`, { hint: 'name another folder with --out' })
@@ -300,7 +305,12 @@ export async function issue(
   // the key comes first: once it is registered, it has replaced the earlier ones
   makeFolder(out)
   if (!given) createKeyFile(keyFile, seed)
-  keepIssued(home, certificate)
+  try {
+    keepIssued(home, certificate)
+  } finally {
+    // or a repeat would find the folder taken
+    if (!given && !isIssued(key)) removeFile(keyFile)
+  }
   // a revocation that has begun meanwhile may have missed this certificate
   checkUnrevoked(home, role, name, key)
   writeAtomic(certificateFile, certificateToPem(certificate))
@@ -318,6 +328,7 @@ export async function issue(
     certificate: fingerprint,
     file: certificateFile,
     ...(publicKey === undefined ? { key: keyFile } : {}),
+    ...(publicKey === undefined && given ? { note: 'the key is not new: it was in the folder already' } : {}),
     ...(valid.length > 0 ? { afterwards: valid.join(' && ') } : {}),
   }
 }
