@@ -30,8 +30,12 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
   const made = await run('evidence', 'make', 'forgery', '--proof', file, '--out', join(dir, 'e.json'), '--dir', dir)
   expect(JSON.parse(made.output)).toMatchObject({ guilty: 'auditor auditor' })
   expect((await prove({ consumed: undefined }, 'bank-1-1', '--record', record)).exitCode).toBe(0)
+  scene.decide([scene.pay([first!])])
+  const again = ledger.order.at(-1)!.digest
+  const duplicate = { consumed: { record: again }, proof: answerToJson(ledger.answers.get(again)!) }
   for (const [answer, serial, error] of [
     [{ consumed: undefined }, 'bank-1-1', /not_found/],
+    [duplicate, 'bank-1-0', /bad_proof.*did not consume/],
     [{}, 'bank-1-2', /bad_proof.*does not hold/],
     [{}, 'other-1-1', /bad_proof.*does not hold/],
     [{ consumed: { record: zeroDigest } }, 'bank-1-1', /bad_proof.*another record/],

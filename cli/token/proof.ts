@@ -13,7 +13,7 @@ async function consumerOf(asked: Asked, serial: string): Promise<string> {
   const { answer, http } = await askValidator<{ consumed?: { record?: unknown } }>(asked, path)
   if (answer.consumed) return String(answer.consumed.record)
   throw new MupibError('not_found', `the validator at ${http} knows no use of ${serial}`, {
-    hint: 'ask another with --http, or name a block that holds the token with --record',
+    hint: 'its auditor may still have it in a queue (mupib auditor flush); or ask another validator with --http',
   })
 }
 
@@ -28,11 +28,15 @@ export async function proveToken(asked: Asked, genesis: Genesis, serial: string,
   const members = new Members(genesis)
   // genesis does not name a certificate that came later
   const isNamed = (token: TokenVerdict): boolean =>
-    token.publication === publication && token.index === index && (members.bankOf(token.bank)?.name ?? bank) === bank
+    token.publication === publication &&
+    token.index === index &&
+    token.reason !== 'bank_unknown' &&
+    (members.bankOf(token.bank)?.name ?? bank) === bank
   return proving(`the answer of ${http}`, () => {
     const certified = answerFromJson(answer.proof)
     const place = placeOf(certified.transactionLeaves.map(decodeTransactionVerdict), isNamed)
     if (!place) throw new Error(`record ${digest} does not hold ${serial}`)
+    if (!record && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
     const text = proofToJson(createProof(certified, genesisHash(genesis), place))
     if (verifyProof(parseProof(text), genesis).record.record !== digest) throw new Error('it is about another record')
     return JSON.parse(text)
