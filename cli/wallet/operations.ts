@@ -85,6 +85,8 @@ export async function createWallet(
   const publicKey = toHex(uncertifiedKey(folder)!)
   const config = readConfig(join(folder, 'config.json'))
   const created = { name, folder, publicKey, bank: config.text('bank'), auditor: config.text('auditor') }
+  if ((['bank', 'auditor'] as const).some(role => (chosen[role] ?? created[role]) !== created[role]))
+    throw takenError(folder)
   if (statOf(join(network, 'authority', 'key.json')) === undefined) {
     const ask = `mupib authority issue ${name} --role user --public-key ${publicKey} --out FOLDER`
     return { ...created, certificate: null, ask, afterwards: `mupib user renew FOLDER/certificate.pem --dir ${folder}` }

@@ -26,6 +26,11 @@ export function makeFolder(folder: string): boolean {
     if (existsSync(folder)) return false
     throw error
   }
-  syncPath(dirname(folder))
+  try {
+    syncPath(dirname(folder))
+  } catch (error) {
+    // a folder into which one may only write cannot be opened
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
+  }
   return true
 }
