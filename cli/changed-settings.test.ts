@@ -26,18 +26,13 @@ const configure = (own: Record<string, unknown>) =>
 
 const channels = { unit: '2', windowMs: 2_000 }
 
-/** Has four units paid in a channel, and stops its till. */
-async function leaveChannel(settings: object = channels): Promise<void> {
+/** Has units paid in a channel, and stops its till. */
+async function leaveChannel(settings: object = channels, count = 4): Promise<void> {
   await openAccount(world.bank, world.net, 'user', 'alice', 100)
   const whose = { dir: await writePartyHome(world.net, 'user', 'alice', { auditor: 'auditor' }), user: undefined }
   const till = await world.till('kiosk', { channels: settings })
   await openChannel(whose, { vendor: 'kiosk', payments: 20, suite: 'schnorr', expiresInMs: 3_600_000 })
-  await payChannel(
-    whose,
-    undefined,
-    { count: 4, rate: undefined, seconds: undefined, ahead: 1, out: undefined },
-    () => {},
-  )
+  await payChannel(whose, undefined, { count, rate: undefined, seconds: undefined, ahead: 1, out: undefined }, () => {})
   await till.stop()
 }
 
@@ -50,6 +45,11 @@ it('a till gives up channels only when all are settled', async () => {
   await expect.poll(() => till.channels!.list()).toMatchObject([{ state: 'settled' }])
   await till.stop()
   expect([(await world.till('kiosk')).channels, earned()]).toEqual([undefined, 8n])
+})
+
+it('a channel without payments does not keep a till from giving them up', async () => {
+  await leaveChannel(channels, 0)
+  expect((await world.till('kiosk')).channels).toBeUndefined()
 })
 
 it.each([

@@ -67,13 +67,15 @@ function decodeOwn(bytes: Uint8Array): Own {
 /** Returns where to find the vendor of a stored channel. */
 export const vendorPlace = ({ own }: StoredChannel): VendorPlace => decodeOwn(own).vendor
 
-/** Generates the secrets of a channel and stores them with its terms, before anything is signed. */
+/** Generates the secrets of a channel and stores them with its terms, before anything is signed. Throws `usage`. */
 export async function draftChannel(
   store: ChannelStore,
   options: ChannelOptions,
   client: Uint8Array,
   vendor: VendorPlace,
 ): Promise<{ channel: Digest; terms: ChannelTerms }> {
+  if (Buffer.byteLength(vendor.url) > placeBytesMax)
+    throw new MupibError('usage', `the address of ${vendor.name} has more than ${placeBytesMax} bytes`)
   const [nonce, lockSeed, top] = [randomSeed(), randomSeed(), randomSeed()]
   const channelKey = lockSuite(options.suite).keyGen(lockSeed).publicKey
   const anchors = new PaywordChain(nonce, top, options.paymentsMax).anchors()
@@ -287,7 +289,11 @@ export class ChannelClient {
   }
 
   #wayOut(): string {
-    return this.phase === 'stopped' ? oldCopy : 'close alone'
+    if (this.phase === 'stopped') return oldCopy
+    const unserved = this.made - this.served
+    return unserved > 0
+      ? `to close alone pays for ${unserved} units that have not arrived; ${waitForExpiry}`
+      : 'close alone'
   }
 
   #giveUp(error: Error): void {

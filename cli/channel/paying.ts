@@ -76,7 +76,7 @@ export async function payIn(
   signal: AbortSignal,
   onProgress: (progress: Progress) => void,
 ): Promise<Paid> {
-  const { multiaddrs, chunkBytes } = await channels.listening(channel)
+  const { multiaddrs, chunkBytes, hasEnded } = await channels.listening(channel)
   const { ahead, out } = options
   // aborts if the channel is settled or expires, or if what is delivered cannot be written
   const over = new AbortController()
@@ -95,7 +95,7 @@ export async function payIn(
   const isServed = (): boolean => client.served === client.made
   const terms = channels.terms(channel)
   const { expiryMarginMs } = channelLimits
-  const run = new Run(client, terms, channel, options)
+  const run = new Run(client, terms, channel, hasEnded ? { ...options, count: 0 } : options)
   const ticking = setInterval(() => {
     onProgress(run.progress())
     // an awaited unit may never come, and no later payment is refused before it
@@ -103,14 +103,16 @@ export async function payIn(
   }, 1_000)
   try {
     await run.pay(AbortSignal.any([signal, over.signal]))
-    if (run.progress().paid === 0 && !isServed() && !signal.aborted) {
-      const served = new Promise<void>(resolve => {
-        onUnit = () => isServed() && resolve()
-      })
-      await atMost(lastUnitsMs, served)
+    // a run that pays nothing fetches what an earlier one has paid for, for as long as units keep coming
+    let isComing = run.progress().paid === 0
+    while (isComing && !isServed() && !signal.aborted) {
+      const next = withResolvers<boolean>()
+      onUnit = () => next.resolve(true)
+      isComing = (await atMost(lastUnitsMs, next.promise)) ?? false
     }
     if (over.signal.aborted) return run.result(toMupibError(over.signal.reason).message)
-    return run.result(isServed() ? null : `${client.made - client.served} paid units have not arrived`)
+    if (!isServed()) return run.result(`${client.made - client.served} paid units have not arrived`)
+    return run.result(hasEnded ? 'the vendor has ended the channel' : null)
   } finally {
     clearInterval(ticking)
     await connection.stop()
@@ -223,7 +225,8 @@ class Run {
       const place = this.#begun++
       if (rate !== undefined) {
         const dueMs = this.#startedAt + (place * 1000) / rate - performance.now()
-        if (dueMs > 0) await pause(dueMs, undefined, { signal: over }).catch(() => {})
+        // a longer timer would fire at once
+        if (dueMs > 0) await pause(Math.min(dueMs, 2 ** 31 - 1), undefined, { signal: over }).catch(() => {})
         if (over.aborted) return
       }
       const sentAt = performance.now()
@@ -295,6 +298,7 @@ async function openUnits(
   if (!found) syncPath(dirname(out))
   const write = async (units: readonly Unit[]): Promise<void> => {
     for (const { index, content } of units) {
+      if (content.length === 0) throw new MupibError('refused', `the vendor no longer has piece ${index}`)
       const position = (index - 1) * chunkBytes
       if (position < size) {
         const { buffer } = await file.read(new Uint8Array(content.length), 0, content.length, position)

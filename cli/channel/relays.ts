@@ -239,9 +239,9 @@ export class ChannelLedger {
     return { height, statuses, isIdle }
   }
 
-  /** Returns a party's reputation at the bank. Throws `no_account`. */
-  reputation(key: Uint8Array): Promise<Reputation> {
-    return this.#call(this.#bank, 'GET', `/reputation/${toHex(key)}`)
+  /** Returns a party's reputation at a channel's bank. Throws `no_account`. */
+  reputation(terms: ChannelTerms, key: Uint8Array): Promise<Reputation> {
+    return this.#call(this.bankOf(terms), 'GET', `/reputation/${toHex(key)}`)
   }
 
   /** Reports evidence against the client of a channel. Throws `bad_proof`. */

@@ -58,6 +58,8 @@ export interface ClientChannelShown {
 export interface Listening {
   readonly multiaddrs: readonly string[]
   readonly chunkBytes: number | undefined
+  /** The vendor says that it takes no more payments. The ledger may not know that. */
+  readonly hasEnded: boolean
 }
 
 const defaultPayments = 1_000
@@ -115,7 +117,7 @@ export class WalletChannels {
    */
   async open(options: OpeningOptions): Promise<ClientChannelShown> {
     const { home } = this
-    const [vendor] = await Promise.all([this.#parties.offer(options.vendor), this.#news.refresh()])
+    const vendor = await this.#parties.offer(options.vendor)
     const { name, url, publicKey } = vendor
     const offered = checkOffer(vendor.channels, name, options)
     if (vendor.bank !== home.own.bank)
@@ -214,7 +216,8 @@ export class WalletChannels {
     // positions in the client's file follow from it
     const chunkBytes = Number(there.chunkBytes)
     const isSize = Number.isInteger(chunkBytes) && chunkBytes >= 1 && chunkBytes <= channelLimits.contentBytes
-    return { multiaddrs, chunkBytes: isSize ? chunkBytes : undefined }
+    const hasEnded = there.here?.phase === 'closed' || there.here?.phase === 'stopped'
+    return { multiaddrs, chunkBytes: isSize ? chunkBytes : undefined, hasEnded }
   }
 
   #atVendor<T>(
@@ -303,8 +306,11 @@ export class WalletChannels {
 
   /** Returns both parties' reputations at the bank. Throws `unreachable`, `no_account`. */
   async reputations(channel: Digest): Promise<{ readonly client: Reputation; readonly vendor: Reputation }> {
-    const { client, vendor } = this.terms(channel)
-    return { client: await this.ledger.reputation(client), vendor: await this.ledger.reputation(vendor) }
+    const terms = this.terms(channel)
+    return {
+      client: await this.ledger.reputation(terms, terms.client),
+      vendor: await this.ledger.reputation(terms, terms.vendor),
+    }
   }
 
   async close(): Promise<void> {
@@ -313,11 +319,12 @@ export class WalletChannels {
   }
 }
 
-/** A vendor's reply about a channel. Only its addresses are relied on. */
+/** A vendor's reply about a channel. None of it can cost the client anything. */
 interface VendorSays {
   readonly state?: unknown
   readonly multiaddrs?: unknown
   readonly chunkBytes?: unknown
+  readonly here?: { readonly phase?: unknown } | null
 }
 
 /**

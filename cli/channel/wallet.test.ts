@@ -392,6 +392,44 @@ describe('a channel of a wallet', () => {
     })
   })
 
+  it('is not paid from once its vendor has ended it, although the ledger does not know', async () => {
+    const pair = await Pair.start()
+    await pair.till.channels!.end(await pair.open())
+    expect(await pair.pay(64, { ahead: 64 })).toMatchObject({ paid: 0, ended: 'the vendor has ended the channel' })
+  })
+
+  it('gets no claim under a new key of its vendor, which would take the place of a good one', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    await pair.pay(2)
+    const renewed = await pair.world.withNewKey(pair.till)
+    await expect(renewed.channels!.end(channel)).rejects.toMatchObject({ code: 'bad_key' })
+  })
+
+  it('is not drafted with an address that could not be read again', async () => {
+    const pair = await Pair.start()
+    await expect(pair.open(10, { vendor: `kiosk@${pair.till.url}/${'a'.repeat(1_024)}` })).rejects.toMatchObject({
+      code: 'usage',
+    })
+    expect(await showChannels(pair.whose)).toEqual([])
+  })
+
+  it('is not paid at full speed if its rate is very low', async () => {
+    const pair = await Pair.start()
+    await pair.open()
+    expect(await pair.pay(4, { rate: 1e-7, seconds: 0.5, ahead: 4 })).toMatchObject({ paid: 1 })
+  })
+
+  it('is not opened with a vendor of whose revocation the wallet hears at that moment', async () => {
+    const pair = await Pair.start()
+    const { fingerprint } = pair.till.till.home
+    revoke(pair.world.net, fingerprint)
+    await vi.waitUntil(() => pair.world.bank.home.members.isDead(fingerprint))
+    for (const _ of ['before the news', 'after them'])
+      await expect(pair.open()).rejects.toMatchObject({ code: 'certificate_dead' })
+    expect(await showChannels(pair.whose)).toEqual([])
+  })
+
   it('is shown as lapsed once it is too late to open its draft', async () => {
     const pair = await Pair.start()
     vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))

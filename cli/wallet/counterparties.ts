@@ -7,6 +7,7 @@ import { isName } from '../../proto/records.ts'
 import { type SignedStatement, verifyStatement } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
+import { toMupibError } from '../shared/errors.ts'
 import { type CallLimits, call, type Peer, replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
 import type { MemberNews } from '../shared/member-news.ts'
@@ -140,9 +141,10 @@ export class Counterparties {
     if (address !== undefined && !URL.canParse(address))
       throw new MupibError('usage', `${address} is no address`, { hint: 'such as http://127.0.0.1:4300' })
     const url = address ?? serviceNamed(this.#home.servicesFile, vendor, 'vendor').base
-    let heard = this.#offers.get(url)
-    if (!heard || performance.now() - heard.heardAt > offerMs) heard = await this.#askOffer(url, named)
-    // it may have been revoked since
+    const known = this.#offers.get(url)
+    const isFresh = known && performance.now() - known.heardAt <= offerMs
+    const [heard] = await Promise.all([isFresh ? known : this.#askOffer(url, named), this.#news.refresh()])
+    // after the news, which may revoke it
     const { name } = this.#checks.check(heard.certificate, ['vendor'], Date.now())
     if (named !== undefined && named !== name)
       throw new MupibError('bad_signature', `${url} is the vendor ${name}, not ${named}`)
@@ -159,7 +161,10 @@ export class Counterparties {
     const heardAt = performance.now()
     const signer = named ?? (await nameAt(url, this.#ending))
     const peer = { base: url, name: signer, role: 'vendor' } as const
-    const offer = await this.#ask<Record<string, unknown>>(peer, 'GET', '/offer', undefined)
+    const offer = await this.#ask<Record<string, unknown>>(peer, 'GET', '/offer', undefined).catch(error => {
+      // asking changes nothing, so nothing is lost by believing this
+      throw toMupibError(error).fields.fault === 'certificate_dead' ? error.cause : error
+    })
     const certificate = this.#checks.check(certificateBytes(String(offer.certificate)), ['vendor'], Date.now())
     const { name, facts } = certificate
     if (signer !== name) throw new MupibError('bad_signature', `${signer} shows the certificate of ${name}`)

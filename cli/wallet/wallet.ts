@@ -114,7 +114,7 @@ export class Wallet {
    * `store_behind` if the wallet's store is an old copy.
    */
   async pay(purchase: Purchase): Promise<Outcome<PaymentEntry>> {
-    const [vendor] = await Promise.all([this.#parties.offer(purchase.vendor), this.#news.refresh(), this.#checkStore()])
+    const [vendor] = await Promise.all([this.#parties.offer(purchase.vendor), this.#checkStore()])
     const entry = await this.#payments.begin(purchase, vendor)
     const outcome = await this.#once(entry, () => this.#payments.askVendor(entry, true))
     // the vendor may have changed its prices
