@@ -246,14 +246,25 @@ export class ChannelLedger {
 
   /** Reports evidence against the client of a channel. Throws `bad_proof`. */
   async report(terms: ChannelTerms, misconduct: Misconduct): Promise<void> {
-    const material = toHex(encodeMisconduct(misconduct))
-    await this.#call(this.bankOf(terms), 'POST', '/misconduct', {
-      kind: misconduct.kind,
-      terms: toHex(encodeTerms(terms)),
-      material,
-    })
+    await this.#call(this.bankOf(terms), 'POST', '/misconduct', misconductToJson(terms, misconduct))
   }
 }
 
 /** Encodes the ledger's answer, to send it to another party. */
 export const answerText = ({ answer }: CertifiedStatus): string => toHex(encodeRecordAnswer(answer))
+
+/** Evidence against the client of a channel, as a bank and `evidence make` take it. Bytes in hex. */
+export interface MisconductJson {
+  readonly kind: Misconduct['kind'] | 'contested_close'
+  readonly terms: string
+  readonly material: string
+}
+
+/** Encodes two payments that convict a client, or the ledger's answer to a vendor that has contested its close. */
+export function misconductToJson(terms: ChannelTerms, proof: Misconduct | CertifiedStatus): MisconductJson {
+  const shown =
+    'kind' in proof
+      ? { kind: proof.kind, material: toHex(encodeMisconduct(proof)) }
+      : ({ kind: 'contested_close', material: answerText(proof) } as const)
+  return { ...shown, terms: toHex(encodeTerms(terms)) }
+}

@@ -23,12 +23,13 @@ import { createProgram } from '../main.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
+import { toJson } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { Budget } from '../shared/shares.ts'
 import * as timers from '../shared/timers.ts'
 import { identify, openAccount, revoke } from '../testing/bank.ts'
-import { silentFor } from '../testing/in-process.ts'
+import { run, silentFor } from '../testing/in-process.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
 import * as room from '../vendor/channel-offers.ts'
 import { openVendorHome } from '../vendor/home.ts'
@@ -107,6 +108,14 @@ class Pair {
       escrow: books.own.escrow,
     }
   }
+}
+
+/** Makes evidence from what the till shows of its only channel, by the genesis file that the wallet's config names. */
+async function evidenceOf({ till, dir }: Pair, kind: string): Promise<unknown> {
+  const file = path.join(dir, 'shown.json')
+  fs.writeFileSync(file, toJson(await till.channels!.list()))
+  const made = await run('evidence', 'make', kind, '--misconduct', file, '--out', `${file}.evidence`, '--dir', dir)
+  return JSON.parse(made.output || made.errors)
 }
 
 /** Drafts channels of alice that the kiosk may accept. Each is offered when its function is called. */
@@ -754,6 +763,19 @@ describe('a channel of a wallet', () => {
     await store.close()
     await pair.restartTill()
     await expect.poll(() => pair.world.bank.reputation(toHex(key.publicKey))).toMatchObject({ reputation: 50 })
+    expect(await evidenceOf(pair, 'conflicting_payments')).toMatchObject({ guilty: expect.stringMatching(/^user /) })
+  })
+
+  it('gives its vendor the evidence of a contested close', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    await pair.pay(3)
+    const client = signClose(channel, 'client', 1, openWalletHome(pair.dir).key)
+    await pair.world.bank.channels.close(channel, { form: 'client', index: 1, client })
+    await expect.poll(() => pair.till.channels!.show(channel)).toMatchObject({ state: 'settled' })
+    expect(await evidenceOf(pair, 'contested_close')).toMatchObject({
+      proved: expect.stringContaining('proved 3 payments'),
+    })
   })
 
   it('asks for news so often that most of the shortest window is left when banks and auditors come back', async () => {

@@ -1,5 +1,4 @@
 // The commands `evidence …`: proofs of misconduct as portable files.
-import { join } from 'node:path'
 import { pairs, short, table, toJson } from '../shared/output.ts'
 import { newFile } from '../shared/output-paths.ts'
 import type { Command } from '../shared/program.ts'
@@ -76,7 +75,10 @@ function addMake(evidence: Command, genesis: readonly [string, string]): void {
     .option('--other-authorization <file>', 'an authorization that contradicts it')
     .option('--presentation <file>', 'a presentation {content, signature}, or a sale or kept payment that holds it')
     .option('--other <file>', 'another presentation of the same payment')
-    .option('--misconduct <file>', 'what a client did in a channel {terms, material}, as a bank takes it')
+    .option(
+      '--misconduct <file>',
+      'what a client did in a channel, as "mupib channel show S --vendor V --json" prints it',
+    )
     .option('--certificate <file>', "a signer's certificate in PEM that genesis lacks (repeatable)", gather, [])
     .option(...genesis)
     .examples(
@@ -87,8 +89,11 @@ function addMake(evidence: Command, genesis: readonly [string, string]): void {
       'mupib evidence make double_selling --presentation one.json --other two.json --certificate kiosk.pem --out evidence.json',
     )
     .does(async (output, kind: string, { out, genesis: file, ...inputs }: MakeOptions) => {
-      const { makeEvidence } = await import('./make.ts')
-      const genesisFile = file ?? join(output.dir, 'genesis.json')
+      const [{ makeEvidence }, { genesisFileOf }] = await Promise.all([
+        import('./make.ts'),
+        import('../shared/files.ts'),
+      ])
+      const genesisFile = file ?? genesisFileOf(output.dir)
       output.result(makeEvidence(kind, inputs, genesisFile, out), made => pairs(Object.entries(made)))
     })
 }

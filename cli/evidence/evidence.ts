@@ -11,7 +11,7 @@ import { openAuditorHome } from '../auditor/home.ts'
 import { type Asked, addressesOf } from '../node/status.ts'
 import { identityOf, type PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
-import { statOf } from '../shared/files.ts'
+import { genesisFileOf, statOf } from '../shared/files.ts'
 import { call, ownService, replyBytes, silentMs } from '../shared/http.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { Evidence, VerifiedEvidence } from './claims.ts'
@@ -149,7 +149,7 @@ async function foundByAuditors(asked: AskedForEvidence, genesis: Genesis): Promi
 }
 
 async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<Piece[]> {
-  const genesis = readGenesis(file ?? join(asked.dir, 'genesis.json'))
+  const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
   const [kept, found] = await Promise.all([
     keptByValidators(asked, genesisHash(genesis)),
     foundByAuditors(asked, genesis),

@@ -122,11 +122,12 @@ const vendorCertificatesIn = (files: readonly string[]): Certificate[] =>
   })
 
 /**
- * Reads a client's misconduct in a channel, as reported to a bank: the terms, with two payments or the ledger's
+ * Reads a client's misconduct in a channel, as reported to a bank or shown by a till: the terms, with two payments or the ledger's
  * answer.
  */
 function misconductIn(kind: MisconductKind | 'contested_close', file: string, network: Digest): Claim {
-  const { terms: given, material } = (readFile(file) ?? {}) as Record<string, unknown>
+  const [shown] = [readFile(file)].flat() as ({ readonly misconduct?: unknown } | null)[]
+  const { terms: given, material } = (shown?.misconduct ?? shown ?? {}) as Record<string, unknown>
   return reading(file, () => {
     const terms = decodeTerms(fromHex(String(given)))
     const bytes = fromHex(String(material))

@@ -84,6 +84,14 @@ export function readConfig(file: string, hint?: string): FieldReader {
   return new FieldReader(readJson(file, 'bad_config', hint), file, 'bad_config')
 }
 
+/** Returns the genesis file of a network's directory, or of a party's folder, whose config names it. Throws `bad_config`. */
+export function genesisFileOf(dir: string): string {
+  const config = join(dir, 'config.json')
+  return statOf(config)
+    ? besideFile(config, readConfig(config).text('genesis', 'genesis.json'))
+    : join(dir, 'genesis.json')
+}
+
 /** Writes a file completely or not at all: first beside it, synced, then renamed. */
 export function writeAtomic(file: string, content: string | Uint8Array, mode = 0o644): void {
   const beside = `${file}.${process.pid}.${randomBytes(4).toString('hex')}.tmp`

@@ -1,7 +1,8 @@
 // `token show` and `token proof`: one token's whole history, and the proof of its use.
-import { join } from 'node:path'
+
 import { table, toJson } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
+import type { ProofOptions } from './proof.ts'
 import type { TokenHistory } from './show.ts'
 
 interface Step {
@@ -44,12 +45,6 @@ function historyText(token: TokenHistory): string {
 
 const http = ['--http <address>', 'where a validator answers (default: those of --dir)'] as const
 
-interface ProofOptions {
-  readonly record?: string
-  readonly http?: string
-  readonly genesis?: string
-}
-
 /** Adds `token`. */
 export function addTokenCommands(program: Command): void {
   const token = program.command('token').description('what became of a token')
@@ -73,12 +68,8 @@ export function addTokenCommands(program: Command): void {
       'mupib token proof bank-12-7 > proof.json',
       'mupib evidence make forgery --proof proof.json --out evidence.json',
     )
-    .does(async (output, serial: string, { record, genesis: file, ...asked }: ProofOptions) => {
-      const [{ proveToken }, { readGenesis }] = await Promise.all([
-        import('./proof.ts'),
-        import('../../node/config.ts'),
-      ])
-      const genesis = readGenesis(file ?? join(output.dir, 'genesis.json'))
-      output.result(await proveToken({ dir: output.dir, ...asked }, genesis, serial, record), proof => toJson(proof, 2))
+    .does(async (output, serial: string, options: ProofOptions) => {
+      const { proveToken } = await import('./proof.ts')
+      output.result(await proveToken({ dir: output.dir, ...options }, serial), proof => toJson(proof, 2))
     })
 }

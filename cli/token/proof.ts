@@ -1,12 +1,23 @@
 // Gets the proof of a token's use from any validator. Evidence against an auditor needs one, and that auditor will not help.
+
+import { readGenesis } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Genesis, genesisHash } from '../../proto/genesis.ts'
+import { genesisHash } from '../../proto/genesis.ts'
 import { answerFromJson, createProof, parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
 import { decodeTransactionVerdict, type TokenVerdict } from '../../proto/verdict.ts'
 import { proving } from '../evidence/verifier.ts'
 import { type Asked, askValidator } from '../node/status.ts'
+import { genesisFileOf } from '../shared/files.ts'
 import { Members } from '../shared/members.ts'
 import { parseSerial, placeOf } from '../shared/serial.ts'
+
+export interface ProofOptions {
+  /** Digest of a token block or a return; by default of the one that consumed the token. */
+  readonly record?: string
+  readonly http?: string
+  /** By default the directory's. */
+  readonly genesis?: string
+}
 
 async function consumerOf(asked: Asked, serial: string): Promise<string> {
   const path = `/tokens/${encodeURIComponent(serial)}`
@@ -17,11 +28,10 @@ async function consumerOf(asked: Asked, serial: string): Promise<string> {
   })
 }
 
-/**
- * Returns the verified proof of a token's verdict, as a file's content. `record` is the digest of a token block or a return;
- * by default of the one that consumed the token. Throws `usage`, `not_found`, `bad_proof`, `unreachable`.
- */
-export async function proveToken(asked: Asked, genesis: Genesis, serial: string, record?: string): Promise<unknown> {
+/** Returns the verified proof of a token's verdict, as a file's content. Throws `usage`, `not_found`, `bad_proof`, `unreachable`. */
+export async function proveToken(options: Asked & ProofOptions, serial: string): Promise<unknown> {
+  const { record, genesis: file, ...asked } = options
+  const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
   const { bank, publication, index } = parseSerial(serial)
   const digest = record ?? (await consumerOf(asked, serial))
   const { answer, http } = await askValidator<{ proof?: unknown }>(asked, `/records/${encodeURIComponent(digest)}`)
