@@ -43,7 +43,9 @@ export function addBankCommands(program: Command): void {
 function addIssue(bank: Command): void {
   bank
     .command('issue <user>')
-    .description('issue tokens for the money of an account, named by its public key or by its user')
+    .description(
+      'issue tokens for the money of an account, for a program that has its key; a wallet does not get them, and needs "user withdraw"',
+    )
     .requiredOption('--count <n>', 'how many tokens', wholeNumber(1, limits.publicationTokens))
     .option('--order <id>', 'what names the order, 32 hex characters; the same is issued once (default: a new one)')
     .option('--publish', 'publish them as well, and print the tokens once that is final')

@@ -61,7 +61,7 @@ export class CertificateChecks {
     if (now !== undefined && (now < facts.notBefore || now > facts.notAfter))
       throw new MupibError('certificate_dead', `the certificate of ${name} is not valid now`, {
         field: 'certificate',
-        hint: 'have it renewed: mupib authority renew NAME, or for users and vendors: issue NAME --public-key KEY',
+        hint: 'have it renewed: mupib authority renew NAME, or for users and vendors: issue NAME --role ROLE --public-key KEY --out FOLDER',
       })
     // banks and auditors are known by name, so a certificate that is not on the ledger is only an application
     if (now !== undefined && admitted?.every(({ notAfter }) => notAfter < now))

@@ -130,6 +130,7 @@ it('a user buys from a vendor at the command line, with processes that come and 
     mupib('user', 'balance', '--offline', '--dir', made.folder),
   ])
   expect(json(offline)).toMatchObject({ tokens: 4, account: null })
+  expect((await at('user', 'history', '--user', 'alice')).output).toContain('"serials":["bank-1-0",')
   expect(json(balance)).toMatchObject({
     tokens: 4,
     account: { balance: '11' },

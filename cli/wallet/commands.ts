@@ -187,7 +187,7 @@ function addReturn(user: Command): void {
       withWallet(output, options, async wallet => {
         if ([options.count, options.all, options.unchecked].filter(Boolean).length !== 1) {
           const { MupibError } = await import('../../proto/errors.ts')
-          throw new MupibError('usage', 'how many? --count N, --all or --unchecked')
+          throw new MupibError('usage', 'how many? give one of --count N, --all and --unchecked')
         }
         const outcomes = await (options.unchecked ? wallet.returnUnchecked() : wallet.returnTokens(options.count))
         const rows = await Promise.all(outcomes.map(outcomeJson))
@@ -257,8 +257,12 @@ function addReading(user: Command): void {
     .examples('mupib user history --user alice')
     .does((output, options: UserOptions & { limit: number }) =>
       withWallet(output, options, async wallet => {
-        const { entryView } = await entriesModule()
-        output.result((await wallet.history(options.limit)).map(entryView), outcomeTable)
+        const { historyView } = await entriesModule()
+        const entries = await wallet.history(options.limit)
+        output.result(
+          entries.map(entry => historyView(entry, wallet.home.members)),
+          outcomeTable,
+        )
       }),
     )
 }

@@ -7,6 +7,7 @@ import { type Authorization, type Receipt, type SignedStatement, statementToJson
 import { isoTime } from '../../proto/time.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
+import type { Members } from '../shared/members.ts'
 import {
   type GivenBack,
   type PresentedPayment,
@@ -15,6 +16,7 @@ import {
   returnFromJson,
   returnToJson,
 } from '../shared/payment.ts'
+import { serialText } from '../shared/serial.ts'
 import type { PaymentState } from './rules.ts'
 
 interface Heading {
@@ -179,4 +181,13 @@ export function entryView(entry: Entry): Record<string, unknown> {
       return { ...heading, state, tokens: payment.tokens.length, payment: digest, refunded, reason }
     }
   }
+}
+
+/** Shows an entry with the serials of its tokens, by which `token show` and `token proof` find what became of them. */
+export function historyView(entry: Entry, members: Members): Record<string, unknown> {
+  if (entry.kind === 'withdrawal') return entryView(entry)
+  const serials = entry.payment.tokens.map(({ group, index }) =>
+    serialText(members, group.bank, group.publication, index),
+  )
+  return { ...entryView(entry), serials }
 }

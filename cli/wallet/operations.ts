@@ -16,7 +16,7 @@ import { parseJsonFile, readBytes, readConfig, statOf, writeAtomic } from '../sh
 import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
 import { isOpenEntry } from './entries.ts'
-import { checkVacant, openWalletHome, settingsFor, takenError, uncertifiedKey, writeHome } from './home.ts'
+import { checkVacant, issuing, openWalletHome, settingsFor, takenError, uncertifiedKey, writeHome } from './home.ts'
 import { WalletStore } from './store.ts'
 import { Wallet, type WalletSettings } from './wallet.ts'
 
@@ -82,13 +82,14 @@ export async function createWallet(
     checkVacant(folder)
     writeHome({ folder, genesisFile, seed: randomSeed(), certificate: undefined, settings })
   }
-  const publicKey = toHex(uncertifiedKey(folder)!)
+  const key = uncertifiedKey(folder)!
+  const publicKey = toHex(key)
   const config = readConfig(join(folder, 'config.json'))
   const created = { name, folder, publicKey, bank: config.text('bank'), auditor: config.text('auditor') }
   if ((['bank', 'auditor'] as const).some(role => (chosen[role] ?? created[role]) !== created[role]))
     throw takenError(folder)
   if (statOf(join(network, 'authority', 'key.json')) === undefined) {
-    const ask = `mupib authority issue ${name} --role user --public-key ${publicKey} --out FOLDER`
+    const ask = issuing(key, name)
     return { ...created, certificate: null, ask, afterwards: `mupib user renew FOLDER/certificate.pem --dir ${folder}` }
   }
   // loaded only if needed, because it also uses the ledger
