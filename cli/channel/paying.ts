@@ -13,7 +13,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
-import { unlessAborted } from '../shared/interrupt.ts'
+import { aborted, unlessAborted } from '../shared/interrupt.ts'
 import { percentile, rounded } from '../shared/statistics.ts'
 import { atMost } from '../shared/timers.ts'
 import { ChannelClient, type Unit } from './client.ts'
@@ -102,13 +102,15 @@ export async function payIn(
     if (isExpired({ terms, expiryMarginMs }, Date.now())) over.abort(new MupibError('refused', 'not paid: expired'))
   }, 1_000)
   try {
-    await run.pay(AbortSignal.any([signal, over.signal]))
+    const ending = AbortSignal.any([signal, over.signal])
+    await run.pay(ending)
     // a run that pays nothing fetches what an earlier one has paid for, for as long as units keep coming
     let isComing = run.progress().paid === 0
-    while (isComing && !isServed() && !signal.aborted) {
+    const ended = aborted(ending).then(() => false)
+    while (isComing && !isServed()) {
       const next = withResolvers<boolean>()
       onUnit = () => next.resolve(true)
-      isComing = (await atMost(lastUnitsMs, next.promise)) ?? false
+      isComing = (await atMost(lastUnitsMs, Promise.race([next.promise, ended]))) ?? false
     }
     if (over.signal.aborted) return run.result(toMupibError(over.signal.reason).message)
     if (!isServed()) return run.result(`${client.made - client.served} paid units have not arrived`)

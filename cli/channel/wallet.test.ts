@@ -5,6 +5,7 @@ import * as fs from 'node:fs'
 import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import * as p2p from '../../node/p2p/host.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
@@ -32,6 +33,7 @@ import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { run, silentFor } from '../testing/in-process.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
 import * as room from '../vendor/channel-offers.ts'
+import { Goods } from '../vendor/goods.ts'
 import { openVendorHome } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
 import { draftChannel } from './client.ts'
@@ -839,6 +841,30 @@ describe('a channel of a wallet', () => {
     // the file is whole, although its last piece is short
     expect(await pair.pay(1, { out: `${file}.got` })).toMatchObject({ paid: 0, ended: null })
     expect(fs.readFileSync(`${file}.got`)).toEqual(fs.readFileSync(file))
+  })
+
+  it('waits for pieces that were paid for as long as they come, and takes no empty one', async () => {
+    const pair = await Pair.start({ channels: { ...channelTerms, file: 'certificate.pem', chunkBytes: 4 } })
+    await pair.open(3)
+    const out = `${pair.dir}/copy.pem`
+    const units = vi.spyOn(Goods.prototype, 'unit').mockResolvedValue(new Uint8Array(0))
+    await expect(pair.pay(3, { ahead: 3, out })).rejects.toThrow('no longer has piece 1')
+    units.mockImplementation(() => pause(2_000, new Uint8Array(4)))
+    expect(await pair.pay(3, { ahead: 3, out })).toMatchObject({ spent: 6n, ended: null })
+  })
+
+  it('is forgotten as an offer, and delivers nothing again, once its till sells other goods', async () => {
+    const selling = { ...channelTerms, file: 'certificate.pem', chunkBytes: 4 }
+    const pair = await Pair.start({ channels: selling })
+    const channel = await pair.open(3)
+    // only the next payment stores that a piece has arrived
+    await pair.pay(1)
+    await (await (await offering(pair))())()
+    await pair.till.stop()
+    vi.spyOn(ChannelLedger.prototype, 'close').mockRejectedValue(new MupibError('unreachable', 'away'))
+    const { channels } = await pair.world.till('kiosk', { channels: { ...selling, chunkBytes: 8 } })
+    expect(await channels!.list()).toMatchObject([{ channel }])
+    await expect(pair.pay(1, { out: `${pair.dir}/copy.pem` })).rejects.toThrow('no longer has piece 1')
   })
 
   it('is claimed no more once its client has closed it for more than the vendor holds', async () => {

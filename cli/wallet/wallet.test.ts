@@ -803,6 +803,19 @@ describe('a restored wallet', () => {
     })
   })
 
+  it('says how to get the money if its auditor was removed', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 1)
+    await wallet.withdraw(1)
+    const [file, folder] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'restored')]
+    await backUp(wallet, file, undefined)
+    await restoreWallet(file, folder, world.net.dir, undefined)
+    endMember(world.net, 'auditor')
+    await vi.waitUntil(() => world.bank.home.members.hasEnded('auditor', 'auditor'))
+    const { problem } = await (await world.openWallet(folder)).recover()
+    expect(problem?.hint).toContain('mupib user return --unchecked')
+  })
+
   it('settles what was open when it was backed up, and has what comes free by that checked', async () => {
     const { world, auditor } = await setUp({ paymentMs: 500 })
     const kiosk = await world.till('kiosk')
