@@ -233,3 +233,10 @@ describe('re-send traffic that grows without bound', () => {
     expect(answers).toBeLessThan(8)
   })
 })
+
+test('fetches no certificate for a parent whose view has not come', () => {
+  const lone = new Lone()
+  const far = child(genesis.block, 129, { height: Number.MAX_SAFE_INTEGER })
+  lone.propose(far)
+  expect(only(lone.propose(child(far, 1, { height: 1, time: lone.now })), 'fetchCertificate')).toEqual([])
+})

@@ -179,7 +179,8 @@ function certifiedOutcome(core: Core, parent: Digest): Digest | undefined {
 
 function askForParent(turn: Turn, parent: Digest): Judgement {
   const known = turn.core.blocks.get(parent)
-  if (known) fetchCertificate(turn, known.block.header.view)
+  // a leader may name a block of a view far ahead, whose certificate would be asked for until that view is over
+  if (known && known.block.header.view < turn.core.view) fetchCertificate(turn, known.block.header.view)
   return hold('its parent is not known to be notarized')
 }
 
