@@ -79,3 +79,8 @@ it('refuses paths of a wrong shape', () => {
   refused(1, 5, [path[0]!.subarray(1), ...path.slice(1)])
   refused(1, 5, [concatBytes(path[0]!, path[0]!), ...path.slice(1)])
 })
+
+it('takes no path of a small tree for one of the largest', () => {
+  const leaves = [1, 2].map(byte => sha256(Uint8Array.of(byte)))
+  expect(() => rootFromPath(leaves[0]!, 1_000_000, 2 ** 31 - 1, merklePath(leaves, 0))).toThrow('too short')
+})

@@ -89,7 +89,7 @@ export function rootFromPath(leaf: Uint8Array, index: number, count: number, pat
   if (!isPlace || path.length > limits.merkleDepth) throw new MupibError('bad_proof', 'no such place in the tree')
   let hash = leaf
   let used = 0
-  for (let at = index, width = count; width > 1; at >>= 1, width = (width + 1) >> 1) {
+  for (let at = index, width = count; width > 1; at >>= 1, width = Math.ceil(width / 2)) {
     if ((at ^ 1) >= width) continue
     const sibling = path[used++]
     if (!sibling) throw new MupibError('bad_proof', 'the path is too short')
