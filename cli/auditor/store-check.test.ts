@@ -1,9 +1,10 @@
 // An auditor whose store lacks payments and no blocks, so that only a bank or a till can tell.
 import * as fs from 'node:fs'
-import { afterEach, beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { type Authorization, signStatement } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { AccountStore } from '../bank/account-store.ts'
 import type { Bank } from '../bank/bank.ts'
 import { statementToText } from '../shared/authorization.ts'
 import { MemberNews } from '../shared/member-news.ts'
@@ -153,6 +154,14 @@ it.for([restoreCopy, wipe])('stops for what a former bank has paid: %o', async l
     writeHome(world.net, 'auditor', { bank: 'bank-2', services: '../services.json' })
   })
   await expect(auditor.failed).rejects.toMatchObject(behind)
+})
+
+it('does not have a bank read an account with few transfers from end to end', async () => {
+  const { digest } = await buy(3n)
+  const reads = vi.spyOn(AccountStore.prototype, 'entry')
+  onTestFinished(() => reads.mockRestore())
+  const newest = await world.bank.transfersOf(auditor.home.certificate, { newestBefore: Date.now() + 1 })
+  expect([newest.map(({ statement }) => statement.payload), reads.mock.calls]).toEqual([[digest], []])
 })
 
 it('keeps no start of its bank that it could not ask about', async () => {

@@ -322,6 +322,10 @@ export class AccountStore implements BooksView {
 
   /** Returns the last of those that were signed before a time (milliseconds since 1970), at most `limit`. */
   async newestTransfersOf(auditor: AccountId, before: number, limit: number): Promise<KeptTransfer[]> {
+    const few = await this.transfersOf(auditor, undefined, limit)
+    // an auditor that has its account elsewhere only redeems here, and all of that would be read in vain
+    if (few.length < limit)
+      return few.filter(({ signed }) => signed.statement.time < before).sort((a, b) => b.entry - a.entry)
     const newest: KeptTransfer[] = []
     const range = { ...actorRange(actorPrefixes.posting, auditor), reverse: true }
     for await (const [key] of this.#database.iterate(range)) {
