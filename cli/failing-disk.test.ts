@@ -156,6 +156,8 @@ it('a till that cannot store a revocation stops', async () => {
   const alice = await openAccount(world.bank, world.net, 'user', 'alice')
   const database = kept(createMemoryDatabase())
   const { till } = await world.till('kiosk', {}, database)
+  // after its start it notes the bank's, and would stop for that write
+  await vi.waitUntil(() => till.store.lossOf('bank') > 0, 10_000)
   vi.spyOn(database, 'write').mockRejectedValue(diskFull)
   revoke(world.net, alice.certificate.facts.fingerprint)
   await expect(till.failed).rejects.toBe(diskFull)
