@@ -38,8 +38,10 @@ interface DecidedRecord {
 
 /** After this many blocks without news, their height is written. A restart follows at most these again. */
 const heightStep = 256
-/** Records in one page. */
+/** Most records that a page may have. */
 export const pageMax = 1_024
+/** Records in a page from here: some 30 kB of revocations. A wallet waits two seconds for one, also on a slow link. */
+const pageRecords = 64
 
 const rowKey = (kind: AuthorityKind, number: number): Uint8Array =>
   actorKey(actorPrefixes.authorityRecord, Uint8Array.of(recordKinds[kind]), number)
@@ -151,7 +153,7 @@ export class MemberBook {
    * because it has every answer.
    */
   after(kind: AuthorityKind, number: number): AuthorityPage | undefined {
-    const last = Math.min(this.#heads[kind].number, number + pageMax)
+    const last = Math.min(this.#heads[kind].number, number + pageRecords)
     if (last <= number) return undefined
     const rows = Array.from({ length: last - number }, (_, i) => this.#database.get(rowKey(kind, number + 1 + i))!)
     return { records: rows.map(row => decodeRow(row).bytes), answer: decodeRow(rows.at(-1)!).answer! }

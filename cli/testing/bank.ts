@@ -58,11 +58,15 @@ export function admit(
   )
 }
 
-/** Makes the ledger revoke a certificate, as the authority's first revocation. */
-export function revoke({ ledger, genesis }: TestNetwork, certificate: Digest): void {
-  const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest }
-  const record = { kind: 'revocation', ...heading, certificate, reason: 'stolen' } as const
-  ledger.take(signRecord(record, keyOf('authority')).bytes)
+/** Makes the ledger revoke certificates, as the authority's first revocations. */
+export function revoke({ ledger, genesis }: TestNetwork, ...certificates: Digest[]): void {
+  let previous = zeroDigest
+  for (const [at, certificate] of certificates.entries()) {
+    const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: at + 1, previous }
+    const signed = signRecord({ kind: 'revocation', ...heading, certificate, reason: 'stolen' }, keyOf('authority'))
+    ledger.take(signed.bytes)
+    previous = signed.digest
+  }
 }
 
 /** Opens a party's account with this much money. Repeating it changes nothing. */

@@ -172,7 +172,7 @@ export class Wallet {
   #recoverEntry(entry: Entry): Promise<Outcome> {
     switch (entry.kind) {
       case 'withdrawal':
-        return this.#once(entry, () => this.#orders.take(entry))
+        return this.#once(entry, () => this.#orders.repeat(entry))
       case 'payment':
         return this.#recoverPayment(entry)
       case 'return':
