@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { MupibError } from '../../proto/errors.ts'
 import {
   admit,
@@ -10,7 +10,6 @@ import {
   type TestHost,
   until,
   validators,
-  workFor,
 } from '../testing/p2p.ts'
 import { FramedStream } from './framed-stream.ts'
 import type { Host, PeerRole } from './host.ts'
@@ -56,11 +55,22 @@ describe('requests', () => {
   it('that are expensive to answer leave the thread to others in between', async () => {
     let inARow = 0
     let most = 0
+    let now = 0
     const { requests, to } = await pair(async (_peerId, request) => {
       most = Math.max(most, ++inARow)
-      setImmediate(() => (inARow = 0))
-      workFor(20)
+      now += 20
       return request
+    })
+    // Time passes only by this work and while others have the thread. A real pause of the process would renew the share.
+    now = performance.now()
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
+    const others = setInterval(() => {
+      now += 5
+      inARow = 0
+    }, 1)
+    onTestFinished(() => {
+      clearInterval(others)
+      clock.mockRestore()
     })
     await Promise.all(Array.from({ length: 12 }, (_, number) => requests.request(to, numbered(number), generous)))
     expect(most).toBeLessThanOrEqual(4)
