@@ -4,9 +4,9 @@
 // CC2 Payment i is made only if at most `ahead` - 1 earlier units are still unserved. With `ahead` 1 the client risks
 //    at most one unit, and each payment acknowledges the service before it.
 // CC3 After every connection the client reports what it has paid and received, the vendor what it holds, and the
-//    client sends what is missing, as fast as the vendor serves it. If the vendor shows a word of the chain beyond what the client's store knows of,
-//    the store is an old copy, and nothing is ever signed in this channel again. So after every start, the client
-//    waits for the vendor's answer before it pays.
+//    client sends what is missing, as fast as the vendor serves it. If the vendor shows a word of the chain beyond
+//    what the client's store knows of, the store is an old copy, and nothing is ever signed in this channel again. So
+//    after every start, the client waits for the vendor's answer before it pays.
 // CC4 Service is accepted in order and only if paid for. Repeated units are dropped.
 // CC5 A close is at the last payment made, because signing less would contradict it. It is on disk before it leaves,
 //    and no payment follows it.

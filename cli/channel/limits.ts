@@ -16,7 +16,10 @@ export const channelLimits = {
    * delivered again to a client that reconnects without them.
    */
   ahead: 64,
-  /** Payments that a client has on their way to a vendor that lacks earlier ones. More than twice `ahead`, because only units that come again count as progress. */
+  /**
+   * Payments that may be on their way to a vendor that has lost them. More than twice `ahead`, because only units that
+   * come again count as progress.
+   */
   resentPayments: 256,
   /** Most payments whose locks may wait to be checked together, and how long the first of them waits. */
   lockBatch: 256,

@@ -11,7 +11,7 @@ const depthMax = 32
  */
 const nameBytesMax = 8 * 1024
 
-/** Near 2²³ fields in one object, JSON.parse begins to take hours. */
+/** Near 2²³ fields in one object, JSON.parse takes many minutes. */
 const fieldsMax = 2 ** 20
 
 const [quote, backslash, comma, colon, openList, closeList, openObject, closeObject] = Buffer.from('"\\,:[]{}')

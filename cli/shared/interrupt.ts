@@ -65,9 +65,9 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
 }
 
 /**
- * Runs work that may move money although no answer comes or a disk fails. If that happens, or a signal ends the process, gives the hint
- * how to go on, if there is one by then. The process still ends at once: such work survives a crash, and must not take
- * a call that was cut off for a party's silence.
+ * Runs work that may move money although no answer comes or a disk fails. If that happens, or a signal ends the
+ * process, gives the hint how to go on, if there is one by then. The process still ends at once: such work survives a
+ * crash, and must not take a call that was cut off for a party's silence.
  */
 export async function underWay<T>(output: Output, hint: () => string | undefined, work: () => Promise<T>): Promise<T> {
   const release = (): void => {

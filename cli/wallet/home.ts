@@ -17,7 +17,7 @@ const walletConfigFile = (dir: string, user: string | undefined): string =>
   partyConfigFile(dir, 'user', user === undefined ? 'user' : join('users', user))
 
 /** Returns the command with which the authority certifies a wallet's key. */
-export const issuing = (publicKey: Uint8Array, name = 'NAME'): string =>
+export const issueCommand = (publicKey: Uint8Array, name = 'NAME'): string =>
   `mupib authority issue ${name} --role user --public-key ${toHex(publicKey)} --out FOLDER`
 
 /** Opens a wallet's home. Throws like `openPartyHome`, and `bad_certificate` if none was issued yet. */
@@ -27,7 +27,7 @@ export function openWalletHome(dir: string, user?: string): WalletHome {
   if (statOf(certificate) === undefined) {
     const { publicKey } = readIdentity(besideFile(file, readConfig(file).text('key', 'key.json'))).key
     throw new MupibError('bad_certificate', `this wallet has no certificate yet: ${certificate}`, {
-      hint: `ask the authority for one (${issuing(publicKey)}), then: mupib user renew CERTIFICATE`,
+      hint: `ask the authority for one (${issueCommand(publicKey)}), then: mupib user renew CERTIFICATE`,
     })
   }
   return openPartyHome(file, 'user', config => ({
@@ -105,7 +105,7 @@ export function renewHome(dir: string, user: string | undefined, file: string): 
   if (role !== 'user') throw new MupibError('wrong_role', `${file} is the certificate of a ${role}`)
   if (!bytesEqual(facts.publicKey, publicKey))
     throw new MupibError('bad_key', `${file} is of another key than this wallet's, ${toHex(publicKey)}`, {
-      hint: `tokens belong to the key: have the certificate issued for it (${issuing(publicKey)})`,
+      hint: `tokens belong to the key: have the certificate issued for it (${issueCommand(publicKey)})`,
     })
   const roots = readGenesis(pathOf('genesis', 'genesis.json')).roots.map(({ der }) => parseCertificate(der))
   checkIssuer(renewed, roots, Date.now())

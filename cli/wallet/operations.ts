@@ -16,7 +16,15 @@ import { parseJsonFile, readBytes, readConfig, statOf, writeAtomic } from '../sh
 import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
 import { isOpenEntry } from './entries.ts'
-import { checkVacant, issuing, openWalletHome, settingsFor, takenError, uncertifiedKey, writeHome } from './home.ts'
+import {
+  checkVacant,
+  issueCommand,
+  openWalletHome,
+  settingsFor,
+  takenError,
+  uncertifiedKey,
+  writeHome,
+} from './home.ts'
 import { WalletStore } from './store.ts'
 import { Wallet, type WalletSettings } from './wallet.ts'
 
@@ -89,7 +97,7 @@ export async function createWallet(
   if ((['bank', 'auditor'] as const).some(role => (chosen[role] ?? created[role]) !== created[role]))
     throw takenError(folder)
   if (statOf(join(network, 'authority', 'key.json')) === undefined) {
-    const ask = issuing(key, name)
+    const ask = issueCommand(key, name)
     return { ...created, certificate: null, ask, afterwards: `mupib user renew FOLDER/certificate.pem --dir ${folder}` }
   }
   // loaded only if needed, because it also uses the ledger

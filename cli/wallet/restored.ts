@@ -109,13 +109,9 @@ export async function checkRestored(
   const unchecked = book.tokensIn('unchecked')
   if (unchecked.length === 0) return []
   if (home.members.hasEnded('auditor', home.own.auditor))
-    throw new MupibError(
-      'certificate_dead',
-      `${home.own.auditor} was removed, and cannot tell which tokens are unused`,
-      {
-        hint: 'mupib user return --unchecked gets back the money for those that are',
-      },
-    )
+    throw new MupibError('certificate_dead', `${home.own.auditor} was removed, and checks no tokens any more`, {
+      hint: 'mupib user return --unchecked gets back the money for those that are unused',
+    })
   const { paymentMs, driftMs } = home.genesis.timing
   // deadlines end by the auditor's clock
   const surely = restoredAt + paymentMs + driftMs
