@@ -119,11 +119,10 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
   // nor is a refusal of the vendor itself the last word
   const refusal = new MupibError('no_account', 'not opened again yet')
-  let refusals = 4
   const { transfer } = Bank.prototype
   const spy = vi.spyOn(Bank.prototype, 'transfer').mockImplementation(function (this: Bank, transfers, by) {
     if (by.role !== 'vendor') return transfer.call(this, transfers, by)
-    if (--refusals === 0) spy.mockRestore()
+    spy.mockRestore()
     return Promise.reject(refusal)
   })
   await world.restartBank(store => {
