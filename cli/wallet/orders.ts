@@ -137,10 +137,13 @@ export class Orders {
     const known = new Map<string, (number | undefined)[]>()
     for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
       if (entry.kind === 'withdrawal') known.set(entry.order, [...(known.get(entry.order) ?? []), entry.publication])
-    const { certificates } = members.named('bank', bank)
+    // a restored wallet may have tokens under a certificate of which it has not heard yet
+    const issuers = [...new Set((await book.store.groups()).map(({ group }) => group.bank))].filter(
+      issuer => (members.bankOf(issuer)?.name ?? bank) === bank,
+    )
     for (const { order, count, publication, isRecovered } of orders) {
       // a backup has tokens without the orders that brought them
-      const hasTokens = certificates.some(({ fingerprint }) => book.store.group(fingerprint, publication))
+      const hasTokens = issuers.some(issuer => book.store.group(issuer, publication))
       const filled = known.get(order)
       if (hasTokens || filled?.some(by => by === undefined || by === publication || publication === 0)) continue
       const namedAt = orderedAt(order, seed) ?? 0

@@ -803,6 +803,26 @@ describe('a restored wallet', () => {
     })
   })
 
+  it('does not order its tokens again if it has not heard of the certificate that signed them', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 1)
+    await wallet.withdraw(1)
+    const [file, folder] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'restored')]
+    await backUp(wallet, file, undefined)
+    await restoreWallet(file, folder, world.net.dir, undefined)
+    const restored = await world.openWallet(folder)
+    const { members } = restored.home
+    const named = members.named.bind(members)
+    vi.spyOn(members, 'bankOf').mockReturnValue(undefined)
+    vi.spyOn(members, 'named').mockImplementation((role, name) => {
+      const member = named(role, name)
+      const certificates = member.certificates.map(earlier => ({ ...earlier, fingerprint: 'ab'.repeat(32) }))
+      return { ...member, certificates }
+    })
+    await restored.recover()
+    expect(restored.book.openEntries).toEqual([])
+  })
+
   it('says how to get the money if its auditor was removed', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 1)
