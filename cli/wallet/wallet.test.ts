@@ -140,6 +140,13 @@ it('a wallet keeps a claim if the bank has paid for all of a payment whose audit
   expect(counts(wallet)).toEqual([0, 0, 2])
 })
 
+/** Backs a wallet up. Returns what restores it. */
+async function backedUp(world: PartyWorld, wallet: Wallet): Promise<() => Promise<Wallet>> {
+  const [file, folder] = [path.join(world.net.dir, 'backup.json'), path.join(world.net.dir, 'restored')]
+  await backUp(wallet, file, undefined)
+  return () => restoreWallet(file, folder, world.net.dir, undefined).then(() => world.openWallet(folder))
+}
+
 describe('withdrawing', () => {
   it('keeps no order that it has not sent', async () => {
     const { world } = await setUp()
@@ -284,13 +291,6 @@ describe('a bank that answers an order with tokens of an earlier one (U7)', () =
     await expect(wallet.withdraw(2)).rejects.toThrow(/have come before/)
     expect(counts(wallet)).toEqual([0, 0, 2])
   })
-
-  /** Backs a wallet up. Returns what restores it. */
-  async function backedUp(world: PartyWorld, wallet: Wallet): Promise<() => Promise<Wallet>> {
-    const [file, folder] = [path.join(world.net.dir, 'backup.json'), path.join(world.net.dir, 'restored')]
-    await backUp(wallet, file, undefined)
-    return () => restoreWallet(file, folder, world.net.dir, undefined).then(() => world.openWallet(folder))
-  }
 
   it('nor into a wallet that is restored', async () => {
     const { world, wallet } = await lyingBank()
@@ -793,10 +793,7 @@ describe('a restored wallet', () => {
     const { world } = await setUp({ paymentMs: 500, driftMs: 5_000 })
     const wallet = await world.wallet('alice', 1)
     await wallet.withdraw(1)
-    const [file, folder] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'restored')]
-    await backUp(wallet, file, undefined)
-    await restoreWallet(file, folder, world.net.dir, undefined)
-    const restored = await world.openWallet(folder)
+    const restored = await (await backedUp(world, wallet))()
     const clock = vi.spyOn(Date, 'now').mockReturnValue(restored.restoration!.restoredAt + 5_500)
     await expect(restored.checkRestored().finally(() => clock.mockRestore())).rejects.toMatchObject({
       code: 'too_early',
@@ -807,10 +804,7 @@ describe('a restored wallet', () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 1)
     await wallet.withdraw(1)
-    const [file, folder] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'restored')]
-    await backUp(wallet, file, undefined)
-    await restoreWallet(file, folder, world.net.dir, undefined)
-    const restored = await world.openWallet(folder)
+    const restored = await (await backedUp(world, wallet))()
     const { members } = restored.home
     const named = members.named.bind(members)
     vi.spyOn(members, 'bankOf').mockReturnValue(undefined)
@@ -827,12 +821,10 @@ describe('a restored wallet', () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 1)
     await wallet.withdraw(1)
-    const [file, folder] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'restored')]
-    await backUp(wallet, file, undefined)
-    await restoreWallet(file, folder, world.net.dir, undefined)
+    const restore = await backedUp(world, wallet)
     endMember(world.net, 'auditor')
     await vi.waitUntil(() => world.bank.home.members.hasEnded('auditor', 'auditor'))
-    const { problem } = await (await world.openWallet(folder)).recover()
+    const { problem } = await (await restore()).recover()
     expect(problem?.hint).toContain('mupib user return --unchecked')
   })
 
