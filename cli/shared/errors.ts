@@ -2,6 +2,7 @@
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { printableJson } from '../../proto/json.ts'
 import { printable, toJson } from './output.ts'
+import { passingCodes } from './parts.ts'
 
 /** Exit codes of every command; scripts rely on them. */
 export const exitCodes = { done: 0, refused: 1, usage: 2, unreachable: 3, unknown: 4, bug: 70 } as const
@@ -26,8 +27,7 @@ const unreachableCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['unreachabl
 export const ownFaults: readonly ErrorCode[] = ['bug', 'store_corrupt', 'store_write_failed', 'disk_full']
 
 /** Returns whether work that ends with this error may have had its effect all the same. `rate_limited` may answer a copy of the request. */
-export const isOutcomeUnknown = (code: ErrorCode): boolean =>
-  unreachableCodes.has(code) || code === 'stopped' || code === 'rate_limited' || ownFaults.includes(code)
+export const isOutcomeUnknown = (code: ErrorCode): boolean => passingCodes.includes(code) || ownFaults.includes(code)
 
 /** Returns the exit code for an error. An error without a code is a bug. */
 export function exitCodeOf(error: unknown): number {
