@@ -23,9 +23,10 @@ export const issueCommand = (publicKey: Uint8Array, name = 'NAME'): string =>
 /** Opens a wallet's home. Throws like `openPartyHome`, and `bad_certificate` if none was issued yet. */
 export function openWalletHome(dir: string, user?: string): WalletHome {
   const file = walletConfigFile(dir, user)
-  const certificate = besideFile(file, readConfig(file).text('certificate', 'certificate.pem'))
+  const files = readConfig(file)
+  const certificate = besideFile(file, files.text('certificate', 'certificate.pem'))
   if (statOf(certificate) === undefined) {
-    const { publicKey } = readIdentity(besideFile(file, readConfig(file).text('key', 'key.json'))).key
+    const { publicKey } = readIdentity(besideFile(file, files.text('key', 'key.json'))).key
     throw new MupibError('bad_certificate', `this wallet has no certificate yet: ${certificate}`, {
       hint: `ask the authority for one (${issueCommand(publicKey)}), then: mupib user renew CERTIFICATE`,
     })
