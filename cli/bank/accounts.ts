@@ -161,10 +161,10 @@ export const settleEvent = (
   { reference, time }: Omit<Occasion, 'amount'>,
   to: { readonly vendor: AccountId; readonly paid: Amount; readonly client: AccountId; readonly returned: Amount },
 ): BookedEvent => {
-  const gains = [
-    { account: to.vendor, amount: to.paid },
-    { account: to.client, amount: to.returned },
-  ].filter(({ amount }) => amount > 0n)
+  const shares = new Map<AccountId, bigint>([[to.vendor, to.paid]])
+  // a thief of the bank's key can open a channel between two keys that share an account
+  shares.set(to.client, (shares.get(to.client) ?? 0n) + to.returned)
+  const gains = [...shares].map(([account, amount]) => ({ account, amount })).filter(({ amount }) => amount > 0n)
   const escrow = { account: escrowAccount(reference), amount: -(to.paid + to.returned) }
   return event('settle', '', reference, time, escrow, ...gains)
 }

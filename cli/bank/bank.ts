@@ -130,6 +130,8 @@ export class Bank {
           return this.#refunded([record.user])
         }
         await context.write(operations)
+        // not before: a thief of the key may have taken this number, and operators go by the log (`formerKeys`)
+        context.log({ kind: 'published', publication: number })
         await this.#expiry.alarm.set()
       },
       voided: async (kind, numbers, refused, operations) => {

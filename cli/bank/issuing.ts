@@ -132,7 +132,7 @@ export class Issuing {
   }
 
   async #makePublication(waiting: readonly PaidOrder[]): Promise<void> {
-    const { tokens: store, home, log } = this.#context
+    const { tokens: store, home } = this.#context
     // an order requested again meanwhile is already in a publication
     const open = waiting.filter(({ holder, order }) => store.order(toHex(holder), order)!.publication === 0)
     if (open.length === 0) return
@@ -153,7 +153,6 @@ export class Issuing {
       ...shares.flatMap(share => store.putOrder({ ...share, publication: number })),
     ])
     this.#records.append('publication', record)
-    log({ kind: 'issued', publication: number, tokens })
   }
 
   /** Refunds the orders of publications that the ledger refused. */

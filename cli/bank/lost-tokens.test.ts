@@ -9,7 +9,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
-import { signRecord } from '../../proto/records.ts'
+import { signRecord, unnumbered } from '../../proto/records.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
@@ -63,6 +63,37 @@ async function payShop(): Promise<void> {
   await bank.openChannel(channel)
   await bank.channels.close(channel.channel, channel.byVendor(2))
 }
+
+it('also for a channel between two keys of one user, which only a thief of the bank’s key would sign', async () => {
+  await open('alice', 30)
+  const next = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
+  await bank.openAccount(next.certificate)
+  await bank.close()
+  const [network, signer] = [net.ledger.network, bank.home.fingerprint]
+  const { channel, terms, signatures, byVendor } = createTestChannel(
+    { client: alice, vendor: next.key, bank: keyOf('bank') },
+    { network, bank: signer, openBy: Date.now() + 60_000 },
+  )
+  const heading = { network, signer, ...unnumbered, nonce: 0 }
+  net.ledger.take(signRecord({ kind: 'channelOpen', ...heading, terms, signatures }, keyOf('bank')).bytes)
+  await restart(store)
+  await bank.channels.close(channel, byVendor(2))
+  expect([balance(next.key), await faults()]).toEqual([30n, []])
+})
+
+it('but not for a thief’s publication, which the log does not call published', async () => {
+  await open('alice', 100)
+  await bank.close()
+  const log = vi.fn()
+  const honest = await Bank.open({ home: openBankHome(folder), database: kept(store), log })
+  const order = { holder: alice.publicKey, count: 1 }
+  await honest.issueFinal(order)
+  await restart(store.snapshot(), false)
+  await buy(alice, 99)
+  await expect(honest.issueFinal(order)).rejects.toMatchObject({ code: 'stopped' })
+  await honest.close()
+  expect(log.mock.calls.flat().filter(event => 'publication' in event)).toEqual([{ kind: 'published', publication: 1 }])
+})
 
 it('also if the tokens have expired, and somebody else comes first', async () => {
   await open('alice', 100)
