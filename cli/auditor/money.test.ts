@@ -317,6 +317,26 @@ describe('money', () => {
     expect(balance(auditor.home.key.publicKey)).toBe(paid)
   })
 
+  it('is ordered again from a copy of the bank whose recovery had been tried out', async () => {
+    const user = await (await started()).user(4)
+    const auditor = await open({ withholding: 0 })
+    await world.restartBank(keepCopy)
+    await world.buy(auditor, user, user.tokens)
+    await auditor.flush()
+    await world.user(1)
+    const now = Date.now.bind(Date)
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + 600_000)
+    // no auditor hears of this start, which books the last tokens
+    const { home } = world.bank
+    await (await Bank.open({ home: { ...home, store: `${home.store}.old` }, recover: true })).close()
+    await world.user(1)
+    await world.restartBank(() => {})
+    await auditor.flush()
+    await world.restartBank(restoreCopy, true)
+    await auditor.flush()
+    expect(balance(world.vendor.key.publicKey)).toBe(4n)
+  })
+
   it('is ordered again in full, also if hundreds of orders followed the copy within seconds', async () => {
     await started()
     const auditor = await open({ trust: { w0: 400 }, withholding: 0 })

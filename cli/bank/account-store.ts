@@ -277,15 +277,20 @@ export class AccountStore implements BooksView {
     )
   }
 
-  /** Sums up the starts after a time, in milliseconds since 1970. */
+  /**
+   * Sums up the starts after one that the caller knows of, in milliseconds since 1970. If that one was another store's,
+   * earlier recoveries count too: this store may have been tried out while the other went on.
+   */
   async startsAfter(time: number): Promise<Starts> {
-    const range = { ...actorRange(actorPrefixes.bankStarted), gte: actorKey(actorPrefixes.bankStarted, time + 1) }
+    const isOwn = this.#database.get(actorKey(actorPrefixes.bankStarted, time)) !== undefined
     let earliest = Number.POSITIVE_INFINITY
     let hasRecovered = false
-    for await (const [, row] of this.#database.iterate(range)) {
-      earliest = Math.min(earliest, new Reader(row).u64())
+    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.bankStarted))) {
       // rows of earlier versions end before this byte
-      hasRecovered ||= row[8] === 1
+      const isRecovery = row[8] === 1
+      if (numberOfKey(key) <= time && (isOwn || !isRecovery)) continue
+      earliest = Math.min(earliest, new Reader(row).u64())
+      hasRecovered ||= isRecovery
     }
     return { booksUpTo: Number.isFinite(earliest) ? earliest : 0, hasRecovered }
   }
