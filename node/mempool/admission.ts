@@ -143,8 +143,12 @@ export class Admission {
 
   /** No leader could propose a record of a client that has spent its budget (E8). */
   #checkBudget(client: Digest): void {
-    const pauseMs = this.#ports.executor.final.budgetPause(client)
-    if (pauseMs === 0) return
+    const { executor, chain, now } = this.#ports
+    const afterTipMs = executor.final.budgetPause(client)
+    if (afterTipMs === 0) return
+    const { height, time } = executor.tip.block.header
+    // After an outage, the last block is old. And blocks that are still being written may have decided this very record.
+    const pauseMs = chain.tipHeight()! < height ? 1 : Math.max(1, afterTipMs - Math.max(0, now() - time))
     if (pauseMs === Number.POSITIVE_INFINITY)
       throw new MupibError(
         'certificate_dead',
@@ -291,15 +295,30 @@ export class Admission {
    * of the loop, so no block can come to need one meanwhile.
    */
   async forgetLost(): Promise<void> {
-    const { executor, mempool, chain, blocks, forget, now } = this.#ports
+    const { mempool, chain, blocks, forget } = this.#ports
     if (mempool.proposedOnly.size === 0) return
     const named = new Set([...blocks()].flatMap(({ records }) => records))
     const lost = [...mempool.proposedOnly].filter(digest => !named.has(digest) && !chain.isDecided(digest))
-    const sequences = mempool.remove(lost)
     // Their successors may be work only because they were to be refused after them, and now no leader can propose them.
-    const isOwed = ({ signed }: Held): boolean => executor.final.isRefused(signed, now())
-    for (const [sequence, sample] of sequences) this.#tellCutOff(sequence, sample, isOwed)
+    this.#tellNotOwed(mempool.remove(lost))
     if (lost.length > 0) await forget(lost.flatMap(forgottenRecordOperations))
+  }
+
+  /**
+   * Looks again at work that an empty block has left. The reason to refuse a record may have passed: its certificate has
+   * begun, or the clock here was set right.
+   */
+  tellAfterEmptyBlock(): void {
+    const { mempool } = this.#ports
+    const work = mempool.oldestWork(mempool.size).map(digest => mempool.get(digest)!)
+    this.#tellNotOwed(new Map(work.map(({ sequence, signed }) => [sequence, signed])))
+  }
+
+  /** @param samples one record of each sequence */
+  #tellNotOwed(samples: ReadonlyMap<string, SignedRecord>): void {
+    const { executor, now } = this.#ports
+    const isOwed = ({ signed }: Held): boolean => executor.final.isRefused(signed, now())
+    for (const [sequence, sample] of samples) this.#tellCutOff(sequence, sample, isOwed)
   }
 
   /** Tells the core which records of this one's sequence have become work. */

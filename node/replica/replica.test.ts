@@ -1,22 +1,35 @@
-// What a replica tells other validators while it writes, and when a record with checked signatures becomes work.
+// What a replica says while it writes or is behind, and when records are work.
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { Message } from '../../consensus/types.ts'
-import { createBlock, signProposal, signVote } from '../../proto/chain.ts'
+import { type Block, createBlock, encodeBlock, signProposal, signVote } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import { certify, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
+import {
+  type Membership,
+  type Publication,
+  type Revocation,
+  type SignedRecord,
+  signRecord,
+} from '../../proto/records.ts'
+import { certify, digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
 import { TestLedger } from '../testing/ledger.ts'
 import { until } from '../testing/p2p.ts'
-import { Replica } from './replica.ts'
+import { withResolvers } from '../with-resolvers.ts'
+import { Replica, type ReplicaOptions } from './replica.ts'
 
 const replicas: Replica[] = []
 
 afterEach(async () => {
+  vi.restoreAllMocks()
   for (const replica of replicas.splice(0)) await replica.stop()
 })
 
 const ignore = (): void => {}
 
-async function start({ home, genesis }: TestLedger, sent: Message[] = []): Promise<Replica> {
+async function start(
+  { home, genesis }: TestLedger,
+  sent: Message[] = [],
+  request: ReplicaOptions['peers']['request'] = async () => ({ type: 'heldVotes', held: undefined }),
+): Promise<Replica> {
   const replica = new Replica({
     ...{ home, genesis, self: 0, key: keyOf('validator-0') },
     ...{ observe: ignore, wrote: ignore, provable: ignore, committed: ignore, caughtUp: ignore },
@@ -25,7 +38,7 @@ async function start({ home, genesis }: TestLedger, sent: Message[] = []): Promi
       ...{ send: ignore, publish: ignore, announce: ignore, blame: ignore },
       broadcast: message => void sent.push(message),
       reachable: () => [1, 2, 3],
-      request: async () => ({ type: 'heldVotes', held: undefined }),
+      request,
     },
   })
   replicas.push(replica)
@@ -93,6 +106,129 @@ it('drops at its next start the mark of a record that came again while it became
   await (await start(again)).stop()
   expect(await again.home.chain.pendingRecords()).toEqual([])
   expect(again.home.chain.recordBytes(record.digest)).toBeDefined()
+})
+
+it('has no work left of a record that came again while it became final, among more than the core remembers', async () => {
+  const { replica, record, disk } = await whileWriting()
+  replica.core.recentlyFinal.clear()
+  replica.admission.take(record.bytes)
+  disk.resolve()
+  await until(() => replica.mempool.size === 0)
+  await replica.stop()
+  expect([...replica.core.pending]).toEqual([])
+})
+
+describe('a replica that is behind', () => {
+  /** Returns the chain that the others have, and ways to tell v0 of it. */
+  async function behind(clientBytesPerDay?: number) {
+    const genesis = await testGenesis(4, [], {}, clientBytesPerDay ? { clientBytesPerDay } : {})
+    const [ahead, own] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+    const { network } = own.home
+    const blocks = new Map<string, { block: Block; outcome: string }>()
+    return {
+      ahead,
+      own,
+      byAuthority: { network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest },
+      async extend(...records: SignedRecord[]): Promise<Block> {
+        const block = await ahead.extend(records)
+        blocks.set(block.digest, { block, outcome: (ahead.executor.execute(block) as { outcome: string }).outcome })
+        return block
+      },
+      follow: (ledger: TestLedger) =>
+        start(ledger, [], async (_, request) =>
+          request.type === 'block'
+            ? { type: 'block', block: encodeBlock(blocks.get(request.digest)!.block) }
+            : ahead.answer(request),
+        ),
+      /** Resolves once v0 has executed a notarized block, or has stored a final one. */
+      async tell(replica: Replica, kind: 'notarize' | 'finalize', { header, digest }: Block): Promise<void> {
+        const ballot = { kind, view: header.view, digest, outcome: blocks.get(digest)!.outcome }
+        replica.receive(1, { type: 'certificate', certificate: certify(network, ballot, [1, 2, 3]) })
+        await until(() =>
+          kind === 'notarize'
+            ? replica.core.blocks.get(digest)?.execution === 'done'
+            : replica.executor.tip.block.digest === digest,
+        )
+      },
+    }
+  }
+
+  it('does not say that a record will never be decided while it writes the decision', async () => {
+    const { ahead, own, byAuthority, extend, follow, tell } = await behind(20_000)
+    const signed = ahead.publication(300)
+    await extend(signed)
+    const revocation = { ...byAuthority, kind: 'revocation', certificate: signed.record.signer, reason: '' } as const
+    const last = await extend(signRecord<Revocation>(revocation, keyOf('authority')))
+    await ahead.finalize()
+    const replica = await follow(own)
+    const { database } = own.home
+    const [write, disk] = [database.write.bind(database), withResolvers<void>()]
+    vi.spyOn(database, 'write').mockImplementation(async (...batch) => {
+      if (replica.executor.tip.block.digest === last.digest) await disk.promise
+      return write(...batch)
+    })
+    try {
+      await tell(replica, 'finalize', last)
+      expect(() => replica.admission.take(signed.bytes)).toThrow(expect.objectContaining({ code: 'budget_spent' }))
+    } finally {
+      disk.resolve()
+    }
+  })
+
+  it('counts the pause of a client that has spent its budget from now, however old its last block is', async () => {
+    const { ahead, own, extend, follow, tell } = await behind(20_000)
+    const block = await extend(ahead.publication(300))
+    await ahead.finalize()
+    const clock = vi.spyOn(Date, 'now')
+    const replica = await follow(own)
+    await tell(replica, 'finalize', block)
+    await until(() => own.home.chain.tipHeight() === 1)
+    const { bytes, record } = ahead.publication(1)
+    const pauseMs = replica.executor.final.budgetPause(record.signer)
+    clock.mockReturnValue(block.header.time + pauseMs - 7)
+    expect(() => replica.admission.take(bytes)).toThrow(
+      expect.objectContaining({ fields: expect.objectContaining({ retryAfterMs: 7 }) }),
+    )
+  })
+
+  it('takes up the successor of a record whose signer it did not know at its start', async () => {
+    const { ahead, own, byAuthority, extend, follow, tell } = await behind()
+    const [signer, key] = [digestOfName('carol'), keyOf('carol')]
+    const certificate = { fingerprint: signer, publicKey: key.publicKey, notBefore: 0, notAfter: 2 ** 48 }
+    const member = { kind: 'membership', action: 'admit', name: 'carol', role: 'bank', tokenValue: 1n } as const
+    const admitted = await extend(
+      signRecord<Membership>({ ...byAuthority, ...member, certificate }, keyOf('authority')),
+    )
+    const first = signRecord({ ...(ahead.publication(1).record as Publication), signer }, key)
+    const second = signRecord({ ...first.record, number: 2, previous: first.digest }, key)
+    const block = await extend(first)
+    const before = await follow(own)
+    await tell(before, 'notarize', block)
+    await before.stop()
+    const again = await own.restart()
+    const replica = await follow(again)
+    await tell(replica, 'notarize', block)
+    await tell(replica, 'finalize', admitted)
+    await until(() => again.home.chain.tipHeight() === 1)
+    replica.admission.take(second.bytes)
+    await tell(replica, 'finalize', block)
+    await until(() => replica.mempool.isReady(second.digest))
+  })
+
+  it('has no work for a record beyond a gap once the reason to refuse it has passed', async () => {
+    const { ahead, own, extend, follow, tell } = await behind()
+    const clock = vi.spyOn(Date, 'now')
+    const replica = await follow(own)
+    const { bytes, digest } = ahead.publication(1, { number: 1_000, previous: digestOfName('unknown') })
+    clock.mockReturnValue(2 ** 48)
+    replica.admission.take(bytes)
+    clock.mockRestore()
+    expect(replica.mempool.isReady(digest)).toBe(true)
+    const empty = await extend()
+    await ahead.finalize()
+    await tell(replica, 'finalize', empty)
+    await until(() => !replica.mempool.isReady(digest))
+  })
 })
 
 describe('a record whose signatures took 100 ms to check', () => {

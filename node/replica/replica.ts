@@ -200,7 +200,7 @@ export class Replica {
       signatures: this.#signatures,
       write: operations => this.#write(operations),
       committing: commit => this.#committing(commit),
-      committed: commit => this.#synced(commit),
+      committed: commit => this.#committed(commit),
       exclusive: task => this.#loop.runExclusive(task),
       blame: (peer, reason) => peers.blame(peer, reason),
       progress: caughtUp,
@@ -256,27 +256,24 @@ export class Replica {
     return [...journal.prune(tip.block.header.view), ...evidence.flatMap(reuse => keeper.numberReuse(reuse))]
   }
 
-  /** Tells the core which records are decided in fetched blocks, because it did not commit these itself. */
-  #synced(commit: Commit): void {
-    const held = commit.records.map(({ digest }) => digest).filter(digest => this.mempool.get(digest))
-    if (held.length > 0) this.#loop.push({ type: 'dropped', records: held })
-    this.#committed(commit, true)
-  }
-
   /** Removes decided records from the mempool. Records that waited for them may now be work. */
-  #committed(commit: Commit, isFetched = false): void {
-    const { admission } = this
+  #committed(commit: Commit): void {
+    const { admission, mempool } = this
+    const held = commit.records.map(({ digest }) => digest).filter(digest => mempool.get(digest))
+    // The core has not seen fetched blocks, and a record may have become work again while its block was written.
+    if (held.length > 0) this.#loop.push({ type: 'dropped', records: held })
     const refused = new Set(commit.records.filter(({ verdict }) => verdict.refusal).map(({ digest }) => digest))
-    const sequences = this.mempool.remove(commit.records.map(({ digest }) => digest))
+    const sequences = mempool.remove(held)
     const hasGivenUp = admission.giveUpSpent()
     if (hasGivenUp) this.#forgetLost()
     for (const [sequence, sample] of sequences) {
       admission.tellReady(sample)
       if (refused.size > 0) admission.tellAfterRefusals(sequence, sample, refused)
     }
-    // In a fetched block, waiting records may have predecessors that were never held here. And records that were given
+    // Waiting records may have predecessors that were not held here, as in a fetched block. And records that were given
     // up have cut off those behind them, which another key of their member may have signed.
-    if (commit.membersChanged || isFetched || hasGivenUp) admission.tellAllReady()
+    if (commit.membersChanged || held.length < commit.records.length || hasGivenUp) admission.tellAllReady()
+    if (commit.records.length === 0) admission.tellAfterEmptyBlock()
     if (commit.membersChanged) admission.tellAfterDeaths()
     this.announcements.progress(commit.records)
     this.#options.committed(commit)

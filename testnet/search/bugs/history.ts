@@ -51,8 +51,8 @@ export const formerBugs: readonly PlantedBug[] = [
     'records that only a proposal brought stay when it loses, beyond any quota',
     change(
       'node/mempool/admission.ts',
-      '    const sequences = mempool.remove(lost)',
-      '    if (lost.length > 0 && BUG) return\n    const sequences = mempool.remove(lost)',
+      '    this.#tellNotOwed(mempool.remove(lost))',
+      '    if (lost.length > 0 && BUG) return\n    this.#tellNotOwed(mempool.remove(lost))',
     ),
   ),
   bug(

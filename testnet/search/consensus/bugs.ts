@@ -250,9 +250,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'fetched-predecessor-missed',
     summary: 'a record does not become work when its predecessor comes in a fetched block',
-    patches: [
-      change('node/replica/replica.ts', 'membersChanged || isFetched', 'membersChanged || (isFetched && !BUG)'),
-    ],
+    patches: [change('node/replica/replica.ts', 'held.length < commit', '!BUG && held.length < commit')],
   },
   {
     name: 'empty-proposal-before-commit',

@@ -95,7 +95,7 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'timeout-fixed': [1, 'I9'],
   'fetch-pinned': [86, 'I9'],
   'records-not-announced': [4, 'I9'],
-  'certificates-unverified': [1, 'I7'],
+  'certificates-unverified': [2, 'I7'],
   'catch-up-unverified': [61, 'bug'],
   'successors-wait-forever': [22, 'bug'],
   'refused-of-another-sequence': [2215, 'bug'],
