@@ -2,8 +2,9 @@
 
 import { MupibError } from '../../proto/errors.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
+import { parseSerial } from '../../proto/serial.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
-import { banksOf, type Place, parseSerial, placeOf } from '../shared/serial.ts'
+import { banksOf, type Place, placeOf } from '../shared/serial.ts'
 import { type Auditor, transactionsOf } from './auditor.ts'
 
 /** Creates the proof of a token from its serial. Throws `not_found`, `usage`. */

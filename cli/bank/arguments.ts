@@ -5,9 +5,9 @@ import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isName } from '../../proto/records.ts'
+import { parseSerial } from '../../proto/serial.ts'
 import { partyConfigFile, readOwnCertificate } from '../shared/actor-home.ts'
 import { besideFile, parseJsonFile, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
-import { parseSerial } from '../shared/serial.ts'
 
 /** Folders with parties that have an account; auditors are at the top of the network's folder. */
 const partyFolders = ['users', 'vendors'] as const

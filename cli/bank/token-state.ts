@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { parseSerial } from '../shared/serial.ts'
+import { parseSerial } from '../../proto/serial.ts'
 import type { Context } from './context.ts'
 import type { Returns } from './returns.ts'
 import type { Issued } from './store.ts'

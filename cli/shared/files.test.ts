@@ -4,13 +4,13 @@ import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readIdentity } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { parseSerial } from '../../proto/serial.ts'
 import { FieldReader } from './config.ts'
 import { durationMs, ratePerSecond } from './durations.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
 import { createKeyFile, parsePublicKey, readBytes, readJson, writeAtomic, writeKeyFile } from './files.ts'
 import { table, toJson } from './output.ts'
 import { outputFile, outputFolder } from './output-paths.ts'
-import { parseSerial } from './serial.ts'
 
 let dir: string
 beforeEach(() => {

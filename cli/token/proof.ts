@@ -4,12 +4,13 @@ import { readGenesis } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { answerFromJson, createProof, parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
+import { parseSerial } from '../../proto/serial.ts'
 import { decodeTransactionVerdict, type TokenVerdict } from '../../proto/verdict.ts'
 import { proving } from '../evidence/verifier.ts'
 import { type Asked, askValidator } from '../node/status.ts'
 import { genesisFileOf } from '../shared/files.ts'
 import { Members } from '../shared/members.ts'
-import { parseSerial, placeOf } from '../shared/serial.ts'
+import { placeOf } from '../shared/serial.ts'
 
 export interface ProofOptions {
   /** Digest of a token block or a return; by default of the one that consumed the token. */

@@ -2,12 +2,12 @@
 // bank in the same directory, when it was paid for.
 import { join } from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
+import { parseSerial } from '../../proto/serial.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { type Asked, askValidator } from '../node/status.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
 import { statOf } from '../shared/files.ts'
 import { call, ownService, silentMs } from '../shared/http.ts'
-import { parseSerial } from '../shared/serial.ts'
 
 interface Consumed {
   readonly record: string

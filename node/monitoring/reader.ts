@@ -6,6 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { encodeFinality } from '../../proto/finality.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { answerToJson } from '../../proto/proof.ts'
+import { parseSerial } from '../../proto/serial.ts'
 import { isoTime } from '../../proto/time.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { answerTo } from '../client-api/answers.ts'
@@ -20,22 +21,6 @@ import type { Executor } from '../replica/executor.ts'
 import type { Database } from '../storage/database.ts'
 import type { ListedBlock, NodeEvent, NodeReader, ShownBlock } from './http.ts'
 import type { Metrics } from './metrics.ts'
-
-interface Serial {
-  readonly bank: string
-  readonly publication: number
-  readonly index: number
-}
-
-/** Parses a serial: BANK-PUBLICATION-INDEX, where the bank's name may contain dashes. Throws `usage`. */
-function parseSerial(text: string): Serial {
-  const match = /^(.+)-(\d{1,15})-(\d{1,9})$/.exec(text)
-  if (!match)
-    throw new MupibError('usage', `"${text}" is no serial`, {
-      hint: 'a serial looks like bank-12-7: bank, publication, index',
-    })
-  return { bank: match[1]!, publication: Number(match[2]), index: Number(match[3]) }
-}
 
 function nameOfSigner(state: StateReader, signer: Digest): string | undefined {
   return listMembers(state).find(({ certificates }) => certificates.some(({ fingerprint }) => fingerprint === signer))
