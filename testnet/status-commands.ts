@@ -1,6 +1,7 @@
 // The commands that look at a running network: what its processes say of themselves, and their logs.
+import { progressColumns, shown } from '../cli/node/status-text.ts'
 import { interruptible } from '../cli/shared/interrupt.ts'
-import { printable, short, table } from '../cli/shared/output.ts'
+import { printable, table } from '../cli/shared/output.ts'
 import { type Command, wholeNumber } from '../cli/shared/program.ts'
 import { actorNamed, openNetwork } from './network/folders.ts'
 import { logLineJson, logLineText, readLogs } from './network/logs.ts'
@@ -11,14 +12,6 @@ import { pause } from './shared/waiting.ts'
 /** Milliseconds between two looks with --watch. */
 const watchEveryMs = 1_000
 const clearScreen = '\u001b[2J\u001b[H'
-
-const shown = (value: unknown): string => (value === undefined || value === null ? '-' : String(value))
-
-const peersText = (peers: unknown): string => {
-  if (!Array.isArray(peers)) return '-'
-  const connected = peers.filter(peer => (peer as { connected?: unknown }).connected === true).length
-  return `${connected} of ${peers.length}`
-}
 
 /** States of which a process cannot tell itself, as people say them. */
 const stateTexts: Readonly<Record<string, string>> = { dead: 'down', silent: 'unreachable' }
@@ -34,12 +27,11 @@ function statusText({ validators, bank, auditor, auditors, vendors, relay, leade
     [...validators, bank, auditor, ...auditors, ...vendors, ...(relay ? [relay] : [])],
     [
       { head: 'name', cell: row => row.name },
-      { head: 'state', cell: row => `${stateTexts[row.state] ?? row.state}${row.name === leader ? ', leads' : ''}` },
-      { head: 'pid', cell: row => shown(row.pid), right: true },
-      { head: 'height', cell: row => shown(row.height), right: true },
-      { head: 'view', cell: row => shown(row.view), right: true },
-      { head: 'state root', cell: row => short(shown(row.stateRoot)) },
-      { head: 'peers', cell: row => peersText(row.peers) },
+      {
+        head: 'state',
+        cell: row => `${stateTexts[shown(row.state)] ?? shown(row.state)}${row.name === leader ? ', leads' : ''}`,
+      },
+      ...progressColumns,
       { head: 'reason', cell: reasonText },
       { head: 'http', cell: row => shown(row.http) },
     ],

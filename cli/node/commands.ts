@@ -1,30 +1,9 @@
 // The commands `node …`: one validator.
 import { exitCodes } from '../shared/errors.ts'
-import { type Output, pairs, short, table } from '../shared/output.ts'
+import { type Output, pairs } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import type { ValidatorStatus } from './status.ts'
-
-const shown = (value: unknown): string => (value === undefined || value === null ? '-' : String(value))
-
-function peersText(peers: unknown): string {
-  if (!Array.isArray(peers)) return '-'
-  return `${peers.filter(peer => peer?.connected === true).length} of ${peers.length}`
-}
-
-function statusText(rows: readonly ValidatorStatus[]): string {
-  const lines = table(rows, [
-    { head: 'name', cell: row => shown(row.name) },
-    { head: 'state', cell: row => shown(row.state) },
-    { head: 'pid', cell: row => shown(row.pid), right: true },
-    { head: 'height', cell: row => shown(row.height), right: true },
-    { head: 'view', cell: row => shown(row.view), right: true },
-    { head: 'state root', cell: row => short(shown(row.stateRoot)) },
-    { head: 'peers', cell: row => peersText(row.peers) },
-    { head: 'not voted', cell: row => (Array.isArray(row.notVoted) ? row.notVoted.join(' ') : '') },
-  ])
-  const reasons = rows.filter(row => row.reason !== undefined).map(row => `${shown(row.name)}: ${shown(row.reason)}`)
-  return [lines, ...reasons].join('\n')
-}
+import { statusText } from './status-text.ts'
 
 interface StatusOptions {
   readonly config?: string

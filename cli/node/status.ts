@@ -36,6 +36,8 @@ export interface Asked {
   readonly dir: string
   readonly http?: string
   readonly config?: string
+  /** Addresses that stand in for the validators of the directory. Unlike with `http`, none is believed alone. */
+  readonly nodes?: readonly string[]
 }
 
 /** Parses an address from the command line as the base of URLs. Throws `usage`. */
@@ -48,7 +50,8 @@ function baseOf(address: string): string {
 }
 
 /** Returns the addresses of running validators. Throws `unreachable` if there are none. */
-export function addressesOf({ dir, http, config }: Asked): string[] {
+export function addressesOf({ dir, http, config, nodes }: Asked): readonly string[] {
+  if (nodes) return nodes
   if (http !== undefined) return [baseOf(http)]
   const files =
     config === undefined ? validatorFolders(dir).map(({ runFile }) => runFile) : [readValidatorConfig(config).runFile]
@@ -73,7 +76,10 @@ export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
       const running = readRunFile(runFile)
       if (!running) return { name, state: 'dead' }
       try {
-        return await call<ValidatorStatus>(running.http, 'GET', '/status', undefined, { limitMs: silentMs })
+        return {
+          ...(await call<ValidatorStatus>(running.http, 'GET', '/status', undefined, { limitMs: silentMs })),
+          name,
+        }
       } catch {
         return { name, state: 'silent', pid: running.pid }
       }

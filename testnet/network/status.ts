@@ -1,6 +1,7 @@
 // What the processes of a network say of themselves, the dead and the paused ones included.
 import { getJson } from '../../cli/shared/exchange.ts'
 import { type RunInfo, readRunFile } from '../../cli/shared/run-file.ts'
+import { faultsTolerated, leaderOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type ClockShift, clockShiftOf } from './clock/clock.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
@@ -31,7 +32,7 @@ export interface NetworkStatus {
   readonly auditors: readonly ActorStatus[]
   readonly vendors: readonly ActorStatus[]
   readonly relay?: ActorStatus
-  /** By the word of the validator that is farthest. */
+  /** In the highest view that more validators have reached than may lie. */
   readonly leader?: string
   /** Links that are broken or slow, in each direction; absent if no relay tells of them. */
   readonly links?: readonly LinkRule[]
@@ -66,11 +67,14 @@ async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Pr
   }
 }
 
-function leaderIn(validators: readonly ActorStatus[]): string | undefined {
-  const [farthest] = validators
-    .filter(({ view, leader }) => typeof view === 'number' && typeof leader === 'string')
-    .toSorted((a, b) => Number(b.view) - Number(a.view))
-  return farthest?.leader as string | undefined
+/** @param validators all of them, in the order of genesis */
+export function leaderIn(validators: readonly ActorStatus[]): string | undefined {
+  const views = validators.flatMap(({ view }) => (Number.isSafeInteger(view) ? [Number(view)] : []))
+  const view = views
+    .sort((a, b) => b - a)
+    .slice(0, faultsTolerated(validators.length) + 1)
+    .at(-1)
+  return view === undefined ? undefined : validators[leaderOf(view, validators.length)]?.name
 }
 
 /** Whoever leads now. Throws `unreachable` if no validator answers. */

@@ -1,0 +1,13 @@
+// A validator's status is its own word, and may be anything.
+import { expect, it } from 'vitest'
+import { statusText } from './status-text.ts'
+
+it('shows any JSON, and lets no validator add lines', () => {
+  const odd = { toString: 1 }
+  const liar = { name: 'v4', state: odd, height: odd, peers: [null], notVoted: [odd], reason: '\nv2: empty your store' }
+  expect(
+    statusText([liar])
+      .split('\n')
+      .map(line => line.split(/[ :]/)[0]),
+  ).toEqual(['name', 'v4', 'v4'])
+})

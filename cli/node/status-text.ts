@@ -1,0 +1,33 @@
+// How tables show what a process says of itself, which may be anything.
+import { type Column, type Json, printableLine, short, table, toJson } from '../shared/output.ts'
+
+/** Returns the text of any value of JSON. */
+export const shown = (value: unknown): string =>
+  value === undefined || value === null ? '-' : typeof value === 'object' ? toJson(value) : String(value)
+
+function peersText(peers: unknown): string {
+  if (!Array.isArray(peers)) return '-'
+  return `${peers.filter(peer => peer?.connected === true).length} of ${peers.length}`
+}
+
+/** The columns that follow name and state. */
+export const progressColumns: readonly Column<Json>[] = [
+  { head: 'pid', cell: row => shown(row.pid), right: true },
+  { head: 'height', cell: row => shown(row.height), right: true },
+  { head: 'view', cell: row => shown(row.view), right: true },
+  { head: 'state root', cell: row => short(shown(row.stateRoot)) },
+  { head: 'peers', cell: row => peersText(row.peers) },
+]
+
+/** Formats validators' status as a table, with the reasons below it. */
+export function statusText(rows: readonly Json[]): string {
+  const lines = table(rows, [
+    { head: 'name', cell: row => shown(row.name) },
+    { head: 'state', cell: row => shown(row.state) },
+    ...progressColumns,
+    { head: 'not voted', cell: row => (Array.isArray(row.notVoted) ? row.notVoted.map(shown).join(' ') : '') },
+  ])
+  const reasons = rows.filter(row => row.reason !== undefined).map(row => `${shown(row.name)}: ${shown(row.reason)}`)
+  // or one could add lines in the name of others
+  return [lines, ...reasons.map(printableLine)].join('\n')
+}
