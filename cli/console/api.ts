@@ -17,8 +17,6 @@ export interface ShownValidator {
   readonly voted?: readonly string[]
   /** Validators to which it has a link. */
   readonly linked?: readonly string[]
-  readonly pendingRecords?: number
-  readonly clockOffsetMs?: number
 }
 
 /** Number of decided tokens, by verdict. */
@@ -27,7 +25,6 @@ export type Tokens = Readonly<Record<Verdict, number>>
 /** A block that became final while the console was watching. */
 export interface NewBlock {
   readonly height: number
-  readonly view: number
   /** When the first validator reported it, in milliseconds since 1970. */
   readonly at: number
   readonly records: number
@@ -83,6 +80,8 @@ export interface Now {
   /** The server's clock, in milliseconds since 1970. */
   readonly at: number
   readonly validators: readonly ShownValidator[]
+  /** How many more there are in genesis. */
+  readonly unwatched: number
   /** Starting with the requested one. The newest may still change. */
   readonly seconds: readonly Second[]
   /** Newest first. */
@@ -93,4 +92,10 @@ export interface Now {
   readonly purchases: readonly Purchase[]
   /** Oldest first; only where the page has controls. */
   readonly faults?: readonly Fault[]
+}
+
+/** A list from several parties, and why it may be incomplete. */
+export interface Gathered<T> {
+  readonly rows: readonly T[]
+  readonly gaps: readonly string[]
 }

@@ -13,17 +13,19 @@ interface Options {
   readonly port: number
 }
 
-/** Returns the validators with these addresses, or those in a directory. Throws `unreachable`, `bad_config`. */
+/** Returns the validators with these addresses, or those in a directory. Throws `usage`, `bad_config`. */
 export async function validatorsOf(dir: string, nodes: readonly string[]): Promise<WatchedValidator[]> {
-  const { askValidator, validatorFolders } = await import('../node/status.ts')
+  const { addressesOf, askValidator, validatorFolders } = await import('../node/status.ts')
   if (nodes.length === 0) {
     const { readRunFile } = await import('../shared/run-file.ts')
     return validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
   }
   const asked = await Promise.all(
     nodes.map(async node => {
-      const { answer, http } = await askValidator<{ name: unknown }>({ dir, http: node }, '/status')
-      return { name: String(answer.name), http }
+      const http = addressesOf({ dir, http: node })[0]!
+      // one that is down is watched all the same
+      const told = await askValidator<{ name?: unknown } | null>({ dir, http }, '/status').catch(() => undefined)
+      return { name: typeof told?.answer?.name === 'string' ? told.answer.name : new URL(http).host, http }
     }),
   )
   // names are the validators' own word, and the page looks them up by name

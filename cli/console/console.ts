@@ -5,7 +5,7 @@ import { readGenesis } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { auditorHomes } from '../evidence/evidence.ts'
-import { call } from '../shared/http.ts'
+import { call, silentMs } from '../shared/http.ts'
 import type { Now } from './api.ts'
 import { bundlePage } from './bundle.ts'
 import { addLookups } from './lookups.ts'
@@ -37,7 +37,7 @@ export interface ConsoleExtension {
 const ownPage = new URL('./page/main.tsx', import.meta.url)
 
 /** Pages of validators about the ledger, served here under the same names. */
-const validatorPages = ['/blocks', '/blocks/:height', '/tokens/:serial', '/records/:digest', '/evidence'] as const
+const validatorPages = ['/blocks', '/blocks/:height', '/records/:digest'] as const
 
 /** Starts the console. Throws `port_taken`, `bad_genesis`. */
 export async function openConsole(options: ConsoleOptions): Promise<ConsoleServer> {
@@ -56,6 +56,7 @@ export async function openConsole(options: ConsoleOptions): Promise<ConsoleServe
         const now: Now = {
           at: Date.now(),
           validators: watch.validators(),
+          unwatched: Math.max(0, (genesis?.validators.length ?? 0) - validators.length),
           seconds: watch.seconds(Number(from ?? 0)),
           blocks: watch.blocks(),
           happenings: watch.happenings(),
@@ -65,8 +66,7 @@ export async function openConsole(options: ConsoleOptions): Promise<ConsoleServe
       })
       extension?.addRoutes(api)
       addValidatorPages(api, validators)
-      const asked = () =>
-        dir === undefined ? { dir: '.', http: validators.find(one => one.http())?.http() ?? '' } : { dir }
+      const asked = dir === undefined ? { dir: '.', nodes: validators.flatMap(({ http }) => http() ?? []) } : { dir }
       addLookups(api, auditors, asked, genesisFile)
     },
   })
@@ -88,6 +88,8 @@ function addValidatorPages(api: FastifyInstance, validators: readonly WatchedVal
       const http = validators.find(({ name }) => name === params.name)?.http()
       if (http === undefined) throw new MupibError('unreachable', `${params.name} does not run`)
       const path = page.replace(/:(\w+)/, (_, part: string) => encodeURIComponent(params[part]!))
-      return call(http, 'GET', `${path}?${new URLSearchParams(query as Record<string, string>)}`)
+      const search = new URLSearchParams(query as Record<string, string>)
+      // the page waits for every validator, and a browser opens only six connections
+      return call(http, 'GET', `${path}?${search}`, undefined, { limitMs: silentMs })
     })
 }

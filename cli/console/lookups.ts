@@ -6,33 +6,49 @@ import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { listEvidence, showEvidence } from '../evidence/evidence.ts'
 import type { Asked } from '../node/status.ts'
 import { identityOf, type PartyHome } from '../shared/actor-home.ts'
+import { toMupibError } from '../shared/errors.ts'
 import { ownService } from '../shared/http.ts'
 import type { Json } from '../shared/output.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { showToken } from '../token/show.ts'
 
-/** Asks one auditor after the other until one knows. Throws the last one's error, `not_found` if there is none. */
-async function askAuditors<T>(auditors: readonly PartyHome[], path: string): Promise<T> {
-  let last: unknown = new MupibError('not_found', 'only auditors know this, and no key of one is at hand', {
-    hint: 'start the console with --dir and the folder of an auditor',
-  })
-  for (const home of auditors)
-    try {
-      return await ownService(identityOf(home), serviceNamed(home.servicesFile, home.name, 'auditor').base)('GET', path)
-    } catch (error) {
-      last = error
-    }
-  throw last
+const isUnknown = (error: unknown): boolean => error instanceof MupibError && error.code === 'not_found'
+
+/** How long an auditor may take, in milliseconds. Some answers need all its books. */
+const auditorMs = 15_000
+
+/** Returns what the auditors know, and why some did not tell. Throws if none did: `not_found` only if all say so. */
+async function askAuditors<T>(auditors: readonly PartyHome[], path: string) {
+  const results = await Promise.allSettled(
+    auditors.map(async home => {
+      const { base } = serviceNamed(home.servicesFile, home.name, 'auditor')
+      const answer = await ownService(identityOf(home), base, { limitMs: auditorMs })<T>('GET', path)
+      return { ...answer, auditor: home.name }
+    }),
+  )
+  const answers = results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
+  const errors = results.flatMap(result => (result.status === 'rejected' ? [toMupibError(result.reason)] : []))
+  const failures = errors.filter(error => !isUnknown(error))
+  if (answers.length > 0) return { answers, gaps: failures.map(({ message }) => `an auditor is left out: ${message}`) }
+  const hint = 'start the console with --dir and the folder of an auditor'
+  throw (
+    failures[0] ??
+    errors[0] ??
+    new MupibError('not_found', 'only auditors know this, and no key of one is at hand', { hint })
+  )
 }
+
+const askAnyAuditor = async <T>(auditors: readonly PartyHome[], path: string): Promise<T> =>
+  (await askAuditors<T>(auditors, path)).answers[0]!
 
 /** The record that decided a payment; undefined while none has. */
 async function recordOf(auditors: readonly PartyHome[], digest: string, serial: string): Promise<string | undefined> {
   try {
     const path = `/proofs/${encodeURIComponent(serial)}?payload=${digest}`
-    const { record } = await askAuditors<{ record: { leaf: string } }>(auditors, path)
+    const { record } = await askAnyAuditor<{ record: { leaf: string } }>(auditors, path)
     return decodeRecordVerdict(fromHex(record.leaf)).record
   } catch (error) {
-    if (error instanceof MupibError && error.code === 'not_found') return undefined
+    if (isUnknown(error)) return undefined
     throw error
   }
 }
@@ -45,29 +61,37 @@ interface Named {
 export function addLookups(
   api: FastifyInstance,
   auditors: readonly PartyHome[],
-  asked: () => Asked,
+  asked: Asked,
   genesis: string | undefined,
 ): void {
-  const evidence = () => ({ ...asked(), ...(genesis === undefined ? {} : { genesis }) })
-  api.get<Named>('/tokens/:name', ({ params: { name } }) => showToken(asked(), name))
+  const evidence = { ...asked, ...(genesis === undefined ? {} : { genesis }) }
+  api.get<Named>('/tokens/:name', ({ params: { name } }) => showToken(asked, name))
   api.get<Named>('/purchases/:name', async ({ params: { name } }) => {
     const path = `/purchases/${encodeURIComponent(name)}`
-    const purchase = await askAuditors<Json & { serials: string[] }>(auditors, path)
+    const purchase = await askAnyAuditor<Json & { serials: string[] }>(auditors, path)
     return { ...purchase, record: await recordOf(auditors, name, purchase.serials[0]!) }
   })
-  api.get('/users', async () => (await askAuditors<{ users: Json[] }>(auditors, '/risk')).users)
+  api.get('/users', async () => {
+    const { answers, gaps } = await askAuditors<{ users: Json[] }>(auditors, '/risk')
+    return { rows: answers.flatMap(({ auditor, users }) => users.map(user => ({ ...user, auditor }))), gaps }
+  })
   api.get<Named>('/users/:name', async ({ params: { name } }) => {
     const user = encodeURIComponent(name)
-    const { history, ...trust } = await askAuditors<{ history: Json[] }>(auditors, `/trust/${user}/history`)
-    const risk = await askAuditors<Json>(auditors, `/risk/${user}`).catch(() => undefined)
+    const { history, ...trust } = await askAnyAuditor<{ history: Json[] }>(auditors, `/trust/${user}/history`)
+    const risk = await askAnyAuditor<Json>(auditors, `/risk/${user}`).catch(() => undefined)
     return { ...trust, history: history.map(({ proof: _, ...step }) => step), risk }
   })
   api.get<Named>('/vendors/:name', async ({ params }) => {
-    const { vendors } = await askAuditors<{ vendors: { name: string }[] }>(auditors, '/books')
-    const vendor = vendors.find(({ name }) => name === params.name)
-    if (vendor) return vendor
+    const { answers, gaps } = await askAuditors<{ vendors: { name: string }[] }>(auditors, '/books')
+    const rows = answers.flatMap(({ auditor, vendors }) =>
+      vendors.filter(({ name }) => name === params.name).map(vendor => ({ ...vendor, auditor })),
+    )
+    if (rows.length + gaps.length > 0) return { rows, gaps }
     throw new MupibError('not_found', `no payment for a vendor "${params.name}" was taken`)
   })
-  api.get('/evidence', () => listEvidence(evidence()))
-  api.get<Named>('/evidence/:name', ({ params: { name } }) => showEvidence(evidence(), name))
+  api.get('/evidence', async () => {
+    const gaps: string[] = []
+    return { rows: await listEvidence({ ...evidence, onGap: gap => gaps.push(gap) }), gaps }
+  })
+  api.get<Named>('/evidence/:name', ({ params: { name } }) => showEvidence(evidence, name))
 }

@@ -77,6 +77,7 @@ describe('the console', () => {
     ['another site', { origin: 'https://example.org' }],
     ['another server of this machine', { origin: 'http://127.0.0.1:1' }],
     ['a page without an origin', { origin: 'null' }],
+    ['an image in another site', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }],
   ])('refuses %s, even with the secret', async (_, headers) => {
     expect((await ask('/api/kill', { ...secret(), ...headers }, 'POST')).status).toBe(403)
     expect((await ask('/', headers)).status).toBe(403)

@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { NodeEvent } from '../../node/monitoring/http.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
-import { exchange } from '../shared/exchange.ts'
+import { call } from '../shared/http.ts'
 import { nodeEvents } from '../shared/node-events.ts'
 import type { Json } from '../shared/output.ts'
 import { percentile } from '../shared/statistics.ts'
@@ -23,13 +23,7 @@ const followAgainMs = 300
 const lookMs = 3_000
 /** A validator that takes longer to answer counts as silent; its answer is still awaited. */
 const silentMs = 1_500
-const statusRequest = {
-  method: 'GET',
-  headers: {},
-  body: new Uint8Array(0),
-  limitMs: 10_000,
-  replyBytesMax: 1024 * 1024,
-} as const
+const statusLimits = { limitMs: 10_000, replyBytesMax: 1024 * 1024 }
 /** What is kept. */
 const secondsMax = spanMs / 1_000 + 2
 const happeningsMax = 40
@@ -54,7 +48,7 @@ const tokensOf = (verdicts: unknown): Tokens => {
 }
 
 function shownStatus(name: string, status: Json): ShownValidator {
-  const { state, reason, proposalHeld, height, view, leader, pendingRecords, clockOffsetMs } = status
+  const { state, reason, proposalHeld, height, view, leader } = status
   const why = reason ?? proposalHeld
   const peers = Array.isArray(status.peers) ? (status.peers as Json[]).filter(peer => peer?.connected === true) : []
   return {
@@ -66,8 +60,6 @@ function shownStatus(name: string, status: Json): ShownValidator {
     leader: text(leader),
     voted: [...names(status.notarized, vote => (vote as Json | null)?.validator), ...names(status.nullified)],
     linked: names(peers, peer => (peer as Json).name),
-    pendingRecords: number(pendingRecords),
-    ...(clockOffsetMs === undefined ? {} : { clockOffsetMs: number(clockOffsetMs) }),
   }
 }
 
@@ -181,11 +173,14 @@ export class Watch {
       if (url !== undefined) {
         this.#askedAt.set(name, performance.now())
         try {
-          const { signal } = this.#stop
-          const { body } = await exchange({ ...statusRequest, url: new URL('/status', url), signal })
-          this.#status.set(name, shownStatus(name, JSON.parse(new TextDecoder().decode(body)) as Json))
+          const status = await call<Json>(url, 'GET', '/status', undefined, {
+            ...statusLimits,
+            signal: this.#stop.signal,
+          })
+          this.#status.set(name, shownStatus(name, status))
         } catch {
-          // the end of its events shows that it is gone
+          // only the end of its events shows that it is gone
+          if (this.#status.get(name)?.state !== 'dead') this.#status.set(name, { name, state: 'silent' })
         }
         this.#askedAt.delete(name)
       }
@@ -207,12 +202,12 @@ export class Watch {
   }
 
   /** Every validator reports every block. It counts once, when more of them have come so far than may lie. */
-  #noteBlock(by: string, { height, view, records, verdicts }: NodeEvent): void {
+  #noteBlock(by: string, { height, records, verdicts }: NodeEvent): void {
     this.#reached.set(by, number(height))
     const asFar = [...this.#reached.values()].filter(reached => reached >= number(height))
     if (number(height) <= this.#height || asFar.length <= faultsTolerated(this.#validators.length)) return
     const tokens = tokensOf(verdicts)
-    const block = { height: number(height), view: number(view), at: Date.now(), records: number(records), tokens }
+    const block = { height: number(height), at: Date.now(), records: number(records), tokens }
     this.#blocks.unshift(block)
     if (this.#blocks.length > blocksMax) this.#blocks.pop()
     this.#height = number(height)

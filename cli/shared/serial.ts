@@ -26,6 +26,15 @@ export function banksOf(members: Members, { bank }: Serial): Digest[] {
   throw new MupibError('not_found', `the ledger knows no bank "${bank}"`)
 }
 
+/** Returns a test for the token with a serial. Genesis does not name a certificate that came later, so that passes for any bank's. */
+export const hasSerial =
+  (members: Members, { bank, publication, index }: Serial) =>
+  (token: TokenVerdict): boolean =>
+    token.publication === publication &&
+    token.index === index &&
+    token.reason !== 'bank_unknown' &&
+    (members.bankOf(token.bank)?.name ?? bank) === bank
+
 /** Where a token is in a decided record. */
 export interface Place {
   readonly transaction: number

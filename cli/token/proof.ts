@@ -5,12 +5,12 @@ import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { answerFromJson, createProof, parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
 import { parseSerial } from '../../proto/serial.ts'
-import { decodeTransactionVerdict, type TokenVerdict } from '../../proto/verdict.ts'
+import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { proving } from '../evidence/verifier.ts'
 import { type Asked, askValidator } from '../node/status.ts'
 import { genesisFileOf } from '../shared/files.ts'
 import { Members } from '../shared/members.ts'
-import { placeOf } from '../shared/serial.ts'
+import { hasSerial, placeOf } from '../shared/serial.ts'
 
 export interface ProofOptions {
   /** Digest of a token block or a return; by default of the one that consumed the token. */
@@ -33,16 +33,9 @@ async function consumerOf(asked: Asked, serial: string): Promise<string> {
 export async function proveToken(options: Asked & ProofOptions, serial: string): Promise<unknown> {
   const { record, genesis: file, ...asked } = options
   const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
-  const { bank, publication, index } = parseSerial(serial)
+  const isNamed = hasSerial(new Members(genesis), parseSerial(serial))
   const digest = record ?? (await consumerOf(asked, serial))
   const { answer, http } = await askValidator<{ proof?: unknown }>(asked, `/records/${encodeURIComponent(digest)}`)
-  const members = new Members(genesis)
-  // genesis does not name a certificate that came later
-  const isNamed = (token: TokenVerdict): boolean =>
-    token.publication === publication &&
-    token.index === index &&
-    token.reason !== 'bank_unknown' &&
-    (members.bankOf(token.bank)?.name ?? bank) === bank
   return proving(`the answer of ${http}`, () => {
     const certified = answerFromJson(answer.proof)
     const place = placeOf(certified.transactionLeaves.map(decodeTransactionVerdict), isNamed)

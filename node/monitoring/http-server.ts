@@ -48,12 +48,15 @@ export const isLoopback = (host: string): boolean => loopback.test(host) || host
  * Refuses requests that another site made the browser send. A name that somebody points at this machine (DNS
  * rebinding) is not a name of loopback, and a page from elsewhere has another origin. Throws `permission`.
  */
-export function checkSource({ headers: { host, origin } }: FastifyRequest): void {
+export function checkSource({ headers }: FastifyRequest): void {
+  const { host, origin, 'sec-fetch-site': site = 'none', 'sec-fetch-mode': mode } = headers
   if (host === undefined || !loopback.test(host))
     throw new MupibError('permission', 'this server answers to loopback addresses only', {
       hint: 'a proxy has to send 127.0.0.1 as the Host header',
     })
-  if (origin !== undefined && origin !== `http://${host}`)
+  // a request for an image or a script names no origin
+  const isEmbedded = mode === 'no-cors' && site !== 'same-origin' && site !== 'none'
+  if (isEmbedded || (origin !== undefined && origin !== `http://${host}`))
     throw new MupibError('permission', 'this server answers to its own page only')
 }
 

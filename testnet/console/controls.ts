@@ -2,6 +2,8 @@
 import type { FastifyInstance } from 'fastify'
 import * as z from 'zod'
 import type { Now } from '../../cli/console/api.ts'
+import { shutDown } from '../../node/shut-down.ts'
+import { Turn } from '../../node/turn.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { addDelayTo } from '../faults-commands.ts'
 import { setClock } from '../network/clock/clock.ts'
@@ -31,6 +33,8 @@ export type Control = z.infer<typeof control>
 export class Controls {
   readonly #network: NetworkFiles
   readonly #steps = new Steps()
+  /** Two tabs may ask at once. */
+  readonly #turn = new Turn()
 
   constructor(network: NetworkFiles) {
     this.#network = network
@@ -40,7 +44,7 @@ export class Controls {
     api.post('/controls', async ({ body }) => {
       const parsed = control.safeParse(body)
       if (!parsed.success) throw new MupibError('bad_input', z.prettifyError(parsed.error))
-      await this.#perform(parsed.data)
+      await this.#turn.run(() => this.#perform(parsed.data))
       return {}
     })
     api.get('/steps', () => ({ experiment: this.#steps.experiment(this.#network) }))
@@ -79,13 +83,15 @@ export class Controls {
         return steps.begin('delay', `${names || 'all links'} ${ms} ms late`, { delay: { links, by: `${ms}ms` } })
       }
       default:
-        for (const name of asked.nodes) await this.#onProcess(asked, name)
+        // one that is dead already must not spare the others
+        return shutDown(...asked.nodes.map(name => () => this.#onProcess(asked, name)))
     }
   }
 
   async #partition(some: readonly string[]): Promise<void> {
     const all = this.#network.validators.map(({ name }) => name)
-    const groups = [some, all.filter(name => !some.includes(name))].filter(group => group.length > 0)
+    const rest = all.filter(name => !some.includes(name))
+    const groups = rest.length > 0 ? [some, rest] : some.map(name => [name])
     await RelayClient.byHand(this.#network).set(partitionRules(all, groups))
     this.#steps.end('delay')
     this.#steps.begin('partition', `${some.join(', ')} cut off`, { partition: { groups } })

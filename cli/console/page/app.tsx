@@ -93,7 +93,7 @@ const links = [
 function App({ extras }: { extras: PageExtras }) {
   const path = usePath()
   const { now, problem } = useNow()
-  const summary = now && summaryOf(now.validators)
+  const summary = now && summaryOf(now)
   return (
     <>
       <header>

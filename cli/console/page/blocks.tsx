@@ -12,12 +12,19 @@ const pagesKept = 30
 /** Rows beyond what is seen, so that scrolling shows no gaps. */
 const spare = 12
 
+/** Reads what a validator says of a block. Throws here if that is nonsense, instead of while the page is drawn. */
+const rowOf = (block: ListedBlock) => ({
+  records: recordsText(Number(block.records.length)),
+  time: time(block.time),
+  digest: String(block.digest),
+})
+
 export function BlocksView({ now }: { now: Now }) {
   const best = bestInformed(now.validators)
   const height = best?.height ?? 0
   const [top, setTop] = useState(height)
   const [first, setFirst] = useState(0)
-  const [pages, setPages] = useState<ReadonlyMap<number, readonly ListedBlock[]>>(new Map())
+  const [pages, setPages] = useState<ReadonlyMap<number, readonly ReturnType<typeof rowOf>[]>>(new Map())
   const list = useRef<HTMLDivElement>(null)
   const rows = Math.ceil(innerHeight / rowHeight) + 2 * spare
   useEffect(() => {
@@ -33,10 +40,12 @@ export function BlocksView({ now }: { now: Now }) {
     for (const page of wanted)
       api<readonly ListedBlock[]>(
         `/validators/${encodeURIComponent(best.name)}/blocks?from=${page * pageSize}&limit=${pageSize}`,
-      ).then(
-        blocks => setPages(before => new Map([...before, [page, blocks] as const].slice(-pagesKept))),
-        () => {},
       )
+        .then(blocks => {
+          const rows = blocks.map(rowOf)
+          setPages(before => new Map([...before, [page, rows] as const].slice(-pagesKept)))
+        })
+        .catch(() => {})
   }, [wanted.join()])
   const show = (): void => {
     setPages(new Map())
@@ -62,8 +71,8 @@ export function BlocksView({ now }: { now: Now }) {
           return (
             <a key={at} href={`/blocks/${at}`} style={{ top: `${(top - at) * rowHeight}px` }}>
               <strong>{count(at)}</strong>
-              <span>{block && recordsText(block.records.length)}</span>
-              <span>{block && time(block.time)}</span>
+              <span>{block?.records}</span>
+              <span>{block?.time}</span>
               <span>{block && <Hex of={block.digest} />}</span>
             </a>
           )

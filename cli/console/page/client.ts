@@ -3,10 +3,9 @@
 
 const place = 'mupib-secret'
 
-if (location.hash.length > 1) {
-  localStorage.setItem(place, location.hash.slice(1))
-  history.replaceState(null, '', location.pathname + location.search)
-}
+/** Any site can link to this page with a wrong one, so it is stored only once the server has accepted it. */
+const given = location.hash.slice(1)
+if (given !== '') history.replaceState(null, '', location.pathname + location.search)
 
 /** A refusal by the server: a stable code, a message, and perhaps a hint. */
 export class Refusal extends Error {
@@ -22,7 +21,10 @@ export class Refusal extends Error {
 
 /** Calls a path under /api. Throws `Refusal`. */
 export async function api<T>(path: string, body?: unknown): Promise<T> {
-  const headers = { authorization: `Bearer ${localStorage.getItem(place)}`, 'content-type': 'application/json' }
+  const headers = {
+    authorization: `Bearer ${given || localStorage.getItem(place)}`,
+    'content-type': 'application/json',
+  }
   let response: Response
   try {
     response = await fetch(
@@ -38,5 +40,6 @@ export async function api<T>(path: string, body?: unknown): Promise<T> {
   }
   const answer = await response.json()
   if (!response.ok) throw new Refusal(answer.error)
+  if (given !== '') localStorage.setItem(place, given)
   return answer as T
 }

@@ -1,24 +1,18 @@
 // Who cheated: a list, and each piece of evidence with what it proves to this browser.
+import type { EvidenceItem } from '../../evidence/evidence.ts'
+import type { Gathered } from '../api.ts'
 import { api } from './client.ts'
-import { Answered, Badge, Card, Facts, Hex, Table, useAnswer } from './parts.tsx'
+import { Answered, Badge, Card, Facts, Gaps, Hex, Table, useAnswer } from './parts.tsx'
 import { provedBy } from './verify.ts'
 
-interface Evidence {
-  readonly id: string
-  readonly kind: string
-  readonly guilty: string
-  readonly role: string
-  readonly charged: boolean
-  readonly proved: boolean
-}
-
 export function EvidenceView() {
-  const answer = useAnswer(() => api<readonly Evidence[]>('/evidence'), [])
+  const answer = useAnswer(() => api<Gathered<EvidenceItem>>('/evidence'), [])
   return (
     <Answered answer={answer}>
-      {pieces => (
+      {({ rows: pieces, gaps }) => (
         <Card title="Evidence" note="who cheated; open a piece to verify it in this browser">
-          {pieces.length === 0 && <p class="note">Nobody was caught cheating.</p>}
+          <Gaps of={gaps} />
+          {pieces.length + gaps.length === 0 && <p class="note">Nobody was caught cheating.</p>}
           {pieces.length > 0 && (
             <Table
               head={['evidence', 'who', 'did what', 'charged']}

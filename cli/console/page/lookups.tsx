@@ -1,14 +1,17 @@
 // What can be looked up: blocks, records, tokens, payments, users and vendors. What validators certified is verified before it is shown.
 import type { ComponentChildren } from 'preact'
 import { toHex } from '../../../proto/bytes.ts'
+import { MupibError } from '../../../proto/errors.ts'
 import type { ProvedAnswer } from '../../../proto/proof.ts'
+import { parseSerial } from '../../../proto/serial.ts'
 import type { TokenVerdict } from '../../../proto/verdict.ts'
-import { serialText } from '../../shared/serial.ts'
-import type { Now, Purchase } from '../api.ts'
+import { hasSerial, placeOf, serialText } from '../../shared/serial.ts'
+import type { TokenHistory } from '../../token/show.ts'
+import type { Gathered, Now, Purchase } from '../api.ts'
 import { Chart, type Point } from './chart.tsx'
 import { api } from './client.ts'
 import { PurchaseTable } from './network.tsx'
-import { Answered, Badge, Card, count, Facts, Hex, Table, time, useAnswer } from './parts.tsx'
+import { Answered, Badge, Card, count, Facts, Gaps, Hex, Table, time, useAnswer } from './parts.tsx'
 import { type Trusted, trusted, type Verified, verifiedBlock, verifiedRecord, type Witness } from './verify.ts'
 
 /** Whether what is shown was certified, by whom, and who says otherwise. */
@@ -152,26 +155,27 @@ export function BlockView({ now, height }: { now: Now; height: number }) {
   )
 }
 
-interface TokenHistory {
-  readonly state: string
-  readonly bank: string
-  readonly value: string
-  readonly issuedAt: string
-  readonly payBy: string
-  readonly expiry: string
-  readonly consumed?: { readonly record: string; readonly by: string; readonly user: string; readonly payload: string }
-  readonly redemption?: { readonly time: string; readonly auditor: string }
+/** Returns where a token was consumed, by the certified record alone. Throws `bad_proof` if it was not in this one. */
+async function consumptionOf(now: Now, serial: string, digest: string) {
+  const decided = await recordOf(now, digest)
+  const { verdict, transactions } = decided.record.value
+  const place = placeOf(transactions, hasSerial(decided.by.members, parseSerial(serial)))
+  if (!place?.isConsumed) throw new MupibError('bad_proof', `a validator names a record that did not consume ${serial}`)
+  const signer = decided.by.members.ofCertificate(verdict.signer)?.name ?? 'a later member'
+  const { payload } = transactions[place.transaction]!
+  return { decided, consumed: { record: digest, by: signer, user: toHex(verdict.user!.key), payload } }
 }
 
 export function TokenView({ now, serial }: { now: Now; serial: string }) {
   const answer = useAnswer(async () => {
     const token = await api<TokenHistory>(`/tokens/${encodeURIComponent(serial)}`)
-    return { token, decided: token.consumed && (await recordOf(now, token.consumed.record)) }
+    return { token, use: token.consumed && (await consumptionOf(now, serial, token.consumed.record)) }
   }, [serial])
   return (
     <Answered answer={answer}>
-      {({ token, decided }) => {
-        const { consumed, redemption } = token
+      {({ token, use }) => {
+        const { redemption } = token
+        const { consumed, decided } = use ?? {}
         const height = decided?.record.value.height
         const steps: [string, ComponentChildren][] = [
           [
@@ -276,6 +280,7 @@ interface Exposure {
 }
 
 interface UserRow {
+  readonly auditor: string
   readonly user: string
   readonly name?: string
   readonly gamma: number
@@ -285,22 +290,24 @@ interface UserRow {
 }
 
 export function UsersView() {
-  const answer = useAnswer(() => api<readonly UserRow[]>('/users'), [])
+  const answer = useAnswer(() => api<Gathered<UserRow>>('/users'), [])
   return (
     <Answered answer={answer}>
-      {users => (
+      {({ rows: users, gaps }) => (
         <Card
           title="Users"
           note={`${users.length}; γ counts invalid tokens, and W is how many may be spent before the ledger is asked`}
         >
+          <Gaps of={gaps} />
           <Table
-            head={['user', 'γ', 'W', 'not verified yet', 'cost so far']}
+            head={['user', 'auditor', 'γ', 'W', 'not verified yet', 'cost so far']}
             rows={users
               .toSorted((a, b) => b.gamma - a.gamma || (a.name ?? '').localeCompare(b.name ?? ''))
-              .map(({ user, name, gamma, blockSize, exposure, risk }) => [
+              .map(({ user, name, auditor, gamma, blockSize, exposure, risk }) => [
                 <a key="" href={`/users/${name ?? user}`}>
                   {name ?? <Hex of={user} />}
                 </a>,
+                auditor,
                 gamma,
                 blockSize === 0 ? 'blocked' : blockSize,
                 `${exposure.tokens} of ${exposure.below.tokens} tokens`,
@@ -430,7 +437,9 @@ export function UserView({ now, name }: { now: Now; name: string }) {
   )
 }
 
+/** What one auditor's books say of a vendor's key. */
 interface Vendor {
+  readonly auditor: string
   readonly key: string
   readonly payments: number
   readonly worth: string
@@ -440,19 +449,23 @@ interface Vendor {
 }
 
 export function VendorView({ now, name }: { now: Now; name: string }) {
-  const answer = useAnswer(() => api<Vendor>(`/vendors/${encodeURIComponent(name)}`), [name])
+  const answer = useAnswer(() => api<Gathered<Vendor>>(`/vendors/${encodeURIComponent(name)}`), [name])
   return (
     <Answered answer={answer}>
-      {vendor => (
+      {({ rows, gaps }) => (
         <>
-          <Card title={name} note={<Hex of={vendor.key} />}>
-            <Facts
-              of={[
-                ['delivered', `${count(vendor.payments)} payments, worth ${vendor.worth}`],
-                ['due to it', vendor.due],
-                ['paid to it', vendor.paid],
-                ['on its way', vendor.open],
-              ]}
+          <Card title={name}>
+            <Gaps of={gaps} />
+            <Table
+              head={['auditor', 'key', 'delivered', 'due to it', 'paid to it', 'on its way']}
+              rows={rows.map(({ auditor, key, payments, worth, due, paid, open }) => [
+                auditor,
+                <Hex key="" of={key} />,
+                `${count(payments)} payments, worth ${worth}`,
+                due,
+                paid,
+                open,
+              ])}
             />
           </Card>
           <Card title="Newest purchases">

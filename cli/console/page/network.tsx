@@ -2,27 +2,28 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { quorumOf } from '../../../proto/chain.ts'
-import { type NewBlock, type Now, type Purchase, type ShownValidator, spanMs } from '../api.ts'
+import { type NewBlock, type Now, type Purchase, spanMs } from '../api.ts'
 import { Chart, type Point } from './chart.tsx'
 import { Card, count, lasting, milliseconds, recordsText, tokenCount, verdicts } from './parts.tsx'
 import { bestInformed, Ring } from './ring.tsx'
 
 /** Summarizes the network's state in a sentence. */
-export function summaryOf(validators: readonly ShownValidator[]): { readonly isWell: boolean; readonly text: string } {
+export function summaryOf({ validators, unwatched }: Now): { readonly isWell: boolean; readonly text: string } {
   const voting = validators.filter(({ state }) => state === 'voting')
-  const quorum = quorumOf(validators.length)
+  const quorum = quorumOf(validators.length + unwatched)
+  const counted = `${voting.length} of ${validators.length}${unwatched > 0 ? ' watched' : ''} validators vote`
   const others = validators.filter(({ state }) => state !== 'voting').map(({ name, state }) => `${name} is ${state}`)
-  if (voting.length >= quorum) {
+  if (voting.length + unwatched >= quorum) {
     const leader = bestInformed(validators)?.leader
     const lead = leader ? `, ${leader} leads` : ''
     return {
       isWell: true,
-      text: `${voting.length} of ${validators.length} validators vote${lead}${others.length > 0 && others.length < 5 ? `; ${others.join(', ')}` : ''}`,
+      text: `${counted}${lead}${others.length > 0 && others.length < 5 ? `; ${others.join(', ')}` : ''}`,
     }
   }
   return {
     isWell: false,
-    text: `Nothing can be decided: ${voting.length} of ${validators.length} validators vote, and ${quorum} are needed`,
+    text: `Nothing can be decided: ${counted}, and ${quorum} are needed`,
   }
 }
 
@@ -144,7 +145,7 @@ export function Network({ now, Controls }: { now: Now; Controls: ControlsView | 
   // charts are drawn anew once in a second, not with every answer
   const to = Math.floor(now.at / 1_000) * 1_000
   const from = to - spanMs
-  const latest = now.seconds.findLast(({ at }) => at * 1_000 < now.at - 1_000)
+  const decided = pointsOf(now, ({ tokens }) => tokenCount(tokens), true)
   const faults = (now.faults ?? []).filter(fault => (fault.to ?? to) > from)
   const axis = { from, to, shades: faults }
   const told = toldOf(now)
@@ -172,13 +173,8 @@ export function Network({ now, Controls }: { now: Now; Controls: ControlsView | 
           {Controls && <Controls now={now} chosen={[...chosen]} />}
         </Card>
         <div>
-          <Card title="Tokens decided in a second" note={latest && count(tokenCount(latest.tokens))}>
-            <Chart
-              label="Tokens decided in each second"
-              points={pointsOf(now, ({ tokens }) => tokenCount(tokens), true)}
-              format={tokensPerSecond}
-              {...axis}
-            />
+          <Card title="Tokens decided in a second" note={count(decided.at(-1)?.value ?? 0)}>
+            <Chart label="Tokens decided in each second" points={decided} format={tokensPerSecond} {...axis} />
           </Card>
           <Card title="Time to a verdict" note="median of each second, as auditors see it">
             <Chart

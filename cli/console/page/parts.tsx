@@ -167,3 +167,6 @@ export function Answered<T>({ answer, children }: { answer: Answer<T>; children:
 
 /** Says how many records a block holds. */
 export const recordsText = (count: number): string => ['empty', '1 record'][count] ?? `${count} records`
+
+/** Says why a list may be incomplete. */
+export const Gaps = ({ of }: { of: readonly string[] }) => of.length > 0 && <p class="problem">{of.join('; ')}</p>

@@ -1,4 +1,5 @@
 // The validators in a ring: who leads, who has voted, who reaches whom, and why one does not take part.
+import { faultsTolerated } from '../../../proto/chain.ts'
 import type { ShownValidator } from '../api.ts'
 
 const size = 400
@@ -18,9 +19,13 @@ const colours: Readonly<Record<string, string>> = {
 
 const isUp = ({ linked }: ShownValidator): boolean => linked !== undefined
 
-/** Returns the best informed validator. Its view of leader and votes is the one shown. */
+/** Returns the validator whose view of leader and votes is shown: the best informed one, apart from as many as may lie. */
 export const bestInformed = (validators: readonly ShownValidator[]): ShownValidator | undefined =>
-  validators.filter(isUp).sort((a, b) => b.view! - a.view! || b.voted!.length - a.voted!.length)[0]
+  validators
+    .filter(isUp)
+    .sort((a, b) => b.view! - a.view! || b.voted!.length - a.voted!.length)
+    .slice(0, faultsTolerated(validators.length) + 1)
+    .at(-1)
 
 interface Props {
   readonly validators: readonly ShownValidator[]

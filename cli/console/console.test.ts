@@ -1,0 +1,104 @@
+// The console with validators that lie or are down: no single one speaks for the network.
+import * as fs from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { genesisHash, genesisToJson } from '../../proto/genesis.ts'
+import { answerToJson } from '../../proto/proof.ts'
+import { createAnswer, digestOfName, testGenesis } from '../../proto/testing/fixtures.ts'
+import { Browser, chromium, chromiumNote } from '../testing/browser.ts'
+import type { Gathered, Now } from './api.ts'
+import { validatorsOf } from './commands.ts'
+import { openConsole } from './console.ts'
+
+const genesis = await testGenesis()
+
+/** Starts a validator that shows these pages, and otherwise votes in view 9. Returns its address. */
+async function validator(name: string, pages: Record<string, unknown> = {}): Promise<string> {
+  const status = { type: 'status', name, state: 'voting', height: 5, view: 9, leader: 'v2', peers: [] }
+  const shown: Record<string, unknown> = { '/status': status, '/evidence': [], ...pages }
+  const server = createServer(({ url }, response) => {
+    const page = shown[url!.split('?')[0]!]
+    if (url === '/events') response.write(`data: ${JSON.stringify(shown['/status'] ?? status)}\n\n`)
+    else response.writeHead(page === undefined ? 404 : 200).end(JSON.stringify(page))
+  })
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close().closeAllConnections())
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+/** Opens a console for a first validator and three honest ones. */
+async function open(first: string) {
+  const folder = fs.mkdtempSync(join(tmpdir(), 'mupib-console-'))
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }))
+  const genesisFile = join(folder, 'genesis.json')
+  fs.writeFileSync(genesisFile, genesisToJson(genesis))
+  const others = await Promise.all(['v2', 'v3', 'v4'].map(name => validator(name)))
+  const server = await openConsole({
+    validators: await validatorsOf('', [first, ...others]),
+    genesisFile,
+    dir: undefined,
+  })
+  onTestFinished(server.close)
+  const { origin, hash } = new URL(server.url)
+  const headers = { authorization: `Bearer ${hash.slice(1)}` }
+  return {
+    origin,
+    ask: async <T>(path: string) => (await (await fetch(`${origin}/api${path}`, { headers })).json()) as T,
+    async browse(path: string): Promise<Browser> {
+      const browser = await Browser.open()
+      onTestFinished(() => browser.close())
+      await browser.goto(`${origin}${path}${hash}`)
+      return browser
+    },
+  }
+}
+
+const shows = (text: string): string => `document.body.innerText.includes(${JSON.stringify(text)})`
+
+test('lists no unproved evidence on the word of the first validator', async () => {
+  const [guilty, first, second] = [genesis.members[0]!.certificate.fingerprint, digestOfName('a'), digestOfName('b')]
+  const lie = { type: 'number_reuse', guilty, kind: 'publication', number: 1, first, second }
+  const { ask } = await open(await validator('v1', { '/evidence': [lie] }))
+  expect(await ask('/evidence')).toEqual({ rows: [], gaps: [] })
+})
+
+test('works while the first validator is down, and says that evidence may be missing', async () => {
+  const { ask } = await open('127.0.0.1:1')
+  expect((await ask<Gathered<unknown>>('/evidence')).gaps).toEqual([expect.stringContaining('may be missing')])
+})
+
+test('calls a validator silent that sends events and no status', async () => {
+  const { ask } = await open(await validator('v1', { '/status': undefined }))
+  const states = async () => (await ask<Now>('/now')).validators.map(({ state }) => state)
+  await vi.waitFor(async () => expect(await states()).toEqual(['silent', 'voting', 'voting', 'voting']), 10_000)
+})
+
+test.skipIf(!chromium)(`shows no token as spent by a certified record that lacks it${chromiumNote}`, async () => {
+  const record = digestOfName('record')
+  const payments = [{ tokens: [{ publication: 99, index: 0, use: 'consumed' }] }]
+  const liar = await validator('v1', {
+    '/tokens/bank-99-0': { state: 'consumed', consumed: { record, height: 5, transaction: 0 } },
+    '/blocks': [{}],
+    [`/records/${record}`]: { proof: answerToJson(createAnswer(genesisHash(genesis))), payments },
+  })
+  await (await (await open(liar)).browse('/tokens/bank-99-0')).until(shows('did not consume bank-99-0'))
+})
+
+test.skipIf(!chromium)(`lets no single validator name the leader${chromiumNote}`, async () => {
+  const status = { type: 'status', name: 'v1', state: 'voting', view: 1e15, leader: 'nobody' }
+  const { browse } = await open(await validator('v1', { '/status': status }))
+  await (await browse('/')).until(shows('4 of 4 validators vote, v2 leads'))
+})
+
+test.skipIf(!chromium)(`keeps its secret after a link with a wrong one${chromiumNote}`, async () => {
+  const { browse, origin } = await open(await validator('v1'))
+  const browser = await browse('/')
+  await browser.until(shows('validators vote'))
+  await browser.goto(`${origin}/blocks#wrong`)
+  await browser.until(shows('needs its secret'))
+  await browser.goto(origin)
+  await browser.until(shows('validators vote'))
+})
