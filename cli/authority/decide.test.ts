@@ -358,3 +358,16 @@ it('a waiting record that the ledger refuses does not stand in the way of the ne
   await interrupted(net, () => revoke(asking, 'auditor', 'once more'), false)
   await expect(revoke(asking, 'bank', 'stolen')).resolves.toMatchObject({ number: 2 })
 })
+
+it('revokes a second certificate although validators still name the head before the first revocation', async () => {
+  const { net, asking, issued } = await start()
+  const renewed = () => issued('alice', 'user', userKey('alice').publicKey)
+  const certificates = [await renewed(), await renewed()]
+  for (const validator of net.validators)
+    validator.script = (frame, reply) => {
+      if (frame.type === 'querySequence') reply({ type: 'sequenceHead', number: 0, digest: '0'.repeat(64) })
+      return frame.type === 'querySequence'
+    }
+  await revoke(asking, 'alice', 'stolen')
+  expect(certificates.map(({ fingerprint }) => membersOn(net).isDead(fingerprint))).toEqual([true, true])
+})

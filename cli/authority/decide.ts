@@ -151,7 +151,11 @@ async function submitNew(
   follows: number,
   progress: (line: string) => void,
 ): Promise<Decision> {
-  const head = await client.sequenceHead(record.kind)
+  const told = await client.sequenceHead(record.kind)
+  // validators may be a moment behind the proof that this command has just got
+  const last = decidedNumbers(home, record.kind).at(-1) ?? 0
+  const head =
+    last > told.number ? { number: last, digest: decidedRecord(home, record.kind, last).signed.digest } : told
   if (head.number > follows)
     throw new MupibError('already_running', `another command has just decided ${record.kind} ${head.number}`, {
       hint: 'repeat this one',

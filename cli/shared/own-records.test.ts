@@ -133,3 +133,21 @@ it('N2: a stop between two answers that arrive out of order leaves both records 
   expect(await decided).toMatchObject([{ reason: { code: 'stopped' } }, { reason: { code: 'stopped' } }])
   expect((await store.sequences(['publication'])).publication.open).toEqual([first, second])
 })
+
+it('voids no record at a recovery that the proved last one descends from', async () => {
+  const { net, client, store, records, voided, append } = await openRecords()
+  await client.ready(4)
+  const { digest } = await append(Date.now() + 86_400_000)
+  const first = store.record('publication', 1)!
+  const second = signRecord({ ...first.record, number: 2, previous: digest }, keyOf('bank'))
+  for (const { bytes } of [first, second]) net.ledger.take(bytes)
+  // only a liar has their finalization yet, and it proves the second alone
+  for (const validator of net.validators)
+    validator.script = (frame, reply) => {
+      if (frame.type !== 'queryRecord' || frame.digest !== digest) return false
+      reply({ type: 'received', digest, state: 'held' })
+      return true
+    }
+  await expect(records.resume(true)).rejects.toMatchObject({ code: 'unreachable' })
+  expect(voided).toEqual([])
+})

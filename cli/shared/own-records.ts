@@ -8,6 +8,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { LedgerRecord, SignedRecord } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
+import { lostRecord } from './decided-records.ts'
 import type { KeptAnswer, OwnRecordStore, SequenceKind } from './own-record-store.ts'
 import type { PartyLog } from './party-log.ts'
 import {
@@ -66,7 +67,7 @@ export class OwnRecords<K extends SequenceKind> {
 
   /**
    * Compares the sequences with the ledger. With `recover`, an old copy of a store continues from the ledger's last
-   * record. Returns the ledger's last records as they were compared. Throws `store_behind`.
+   * record. Returns the ledger's last records as they were compared. Throws `store_behind`, `unreachable`.
    */
   async resume(recover: boolean): Promise<Record<K, Head>> {
     const kinds = Object.keys(this.#sequences) as K[]
@@ -85,9 +86,16 @@ export class OwnRecords<K extends SequenceKind> {
   async #goOnFrom(kind: K, head: Head): Promise<void> {
     const { open, decided } = this.#sequences[kind]
     if (head.number <= decided.number || open.some(({ digest }) => digest === head.digest)) return
+    // That a record is not decided has no proof, but the head proves all that it descends from.
+    const onLedger = new Map<Digest, VerifiedAnswer>()
+    for (let { number, digest } = head; open.length > 0 && number > decided.number; number--) {
+      const lost = await lostRecord(this.#parts.client, digest, `${kind} ${number}`)
+      if (number <= decided.number + open.length) onLedger.set(digest, lost.decided)
+      digest = lost.signed.record.previous
+    }
     for (const { number, digest } of open) {
-      const found = await this.#parts.client.lookUp(digest)
-      if (!found || found.verdict.refusal !== undefined) break
+      const found = onLedger.get(digest)
+      if (!found) break
       await this.#conclude(kind, number, found)
     }
     const rest = this.#sequences[kind].open.map(({ number }) => number)

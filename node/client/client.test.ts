@@ -185,6 +185,18 @@ describe('submit', () => {
     },
   )
 
+  it('tries again if validators do not know the own certificate yet', async () => {
+    const { net, client } = await setUp()
+    for (const validator of net.validators)
+      validator.script = (frame, reply) => {
+        if (frame.type !== 'submit') return false
+        reply({ type: 'error', code: 'unknown_signer', message: 'no', hint: undefined })
+        validator.script = undefined
+        return true
+      }
+    expect((await client.submit(publication(net))).height).toBe(1)
+  })
+
   it('tries again if a refusal may pass', async () => {
     const { net, client } = await setUp()
     const refusals = new Map(net.validators.map(validator => [validator.name, 2]))
@@ -346,6 +358,24 @@ describe('lookUp', () => {
     stopClientTimer()
     const found = client.lookUp(record.digest)
     await net.validators[2]!.start()
+    expect((await found)?.height).toBe(1)
+  })
+
+  it('gives the others their time also if it was asked during an outage', async () => {
+    const { net, client } = await setUp()
+    const record = publication(net)
+    net.ledger.take(record.bytes)
+    for (const validator of net.validators) await validator.stop()
+    await until(() => client.connections().every(({ connected }) => !connected))
+    const found = client.lookUp(record.digest)
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + clientSettings.gatherMs + 1)
+    onTestFinished(() => clock.mockRestore())
+    for (const validator of net.validators.slice(0, 3)) {
+      if (validator !== net.validators[2])
+        validator.script = later(0, { type: 'received', digest: record.digest, state: 'unknown' })
+      await validator.start()
+      await until(() => validator.frames.some(({ type }) => type === 'queryRecord'))
+    }
     expect((await found)?.height).toBe(1)
   })
 

@@ -54,7 +54,7 @@ class Client implements LedgerClient, RequestContext {
   readonly #network: Digest
   readonly #keys: readonly Uint8Array[]
   readonly #check: SignatureCheck = createSignatureCheck()
-  readonly #fingerprint: Digest | undefined
+  readonly fingerprint: Digest | undefined
   readonly #key: SigningKey
   readonly #host: Host
   readonly #log: (event: ClientEvent) => void
@@ -83,7 +83,7 @@ class Client implements LedgerClient, RequestContext {
     this.validators = genesis.validators.length
     this.faults = faultsTolerated(this.validators)
     this.quorum = quorumOf(this.validators)
-    this.#fingerprint = options.fingerprint ?? fingerprintOf(genesis, host.peerId)
+    this.fingerprint = options.fingerprint ?? fingerprintOf(genesis, host.peerId)
     this.#book = openAddressBook(
       peersFile,
       book => {
@@ -234,7 +234,7 @@ class Client implements LedgerClient, RequestContext {
     this.#fresh = []
     if (this.#isClosed) for (const submission of fresh) submission.stop(stoppedError())
     else {
-      shareSignatures(fresh, this.#fingerprint, this.#key)
+      shareSignatures(fresh, this.fingerprint, this.#key)
       for (const submission of fresh) this.#open(submission)
     }
   }
@@ -249,7 +249,7 @@ class Client implements LedgerClient, RequestContext {
 
   async sequenceHead(kind: RecordKind, user?: Uint8Array): Promise<SequenceHead> {
     this.#checkOpen()
-    const signer = this.#fingerprint
+    const signer = this.fingerprint
     if (signer === undefined)
       throw new MupibError('unknown_signer', 'no certificate of this key is known', {
         hint: 'name the certificate in the configuration',

@@ -69,7 +69,7 @@ export class HeightQuestion extends Question<number> {
     const heights = [...this.#heights.values()].sort((a, b) => b - a)
     const isAgreed = heights.length >= quorum && heights[0] === heights[faults]
     const isComplete = isAgreed || heights.length === validators
-    if (isComplete || (now >= this.gatherUntil && heights.length > faults)) this.settle(heights[faults]!)
+    if (isComplete || this.hasGathered(heights.length, now)) this.settle(heights[faults]!)
   }
 
   override tick(now: number): void {
@@ -121,7 +121,7 @@ export class HeadQuestion extends Question<ReportedHeads> {
     const heads = [...this.#heads.values()]
     // if a quorum agrees, the others are too few to confirm anything else, so a silent one delays nothing
     const agreed = highestConfirmed(heads, quorum)
-    const isLate = now >= this.gatherUntil && heads.length > faults
+    const isLate = this.hasGathered(heads.length, now)
     if (!agreed && !isLate && !this.haveAllAnswered(({ index }) => this.#heads.has(index))) return
     const confirmed = highestConfirmed(heads, faults + 1)
     if (confirmed) {
@@ -148,7 +148,7 @@ export class HeadQuestion extends Question<ReportedHeads> {
       this.#askAgainAt = Number.POSITIVE_INFINITY
       // earlier answers stay until they are replaced, or a liar could have those of honest validators forgotten
       for (const link of this.context.links()) this.begin(link)
-    } else if (now >= this.gatherUntil) {
+    } else {
       this.#trySettle(now)
     }
   }

@@ -15,6 +15,8 @@ export interface RequestContext {
   readonly faults: number
   readonly quorum: number
   readonly validators: number
+  /** Of the client's own certificate. */
+  readonly fingerprint: Digest | undefined
   /** Monotonic milliseconds. */
   now(): number
   random(): number
@@ -107,14 +109,19 @@ export abstract class Question<T> implements Request {
   readonly answered = this.#answer.promise
   protected readonly context: RequestContext
   protected readonly retries: Retries
-  /** From then on, f+1 answers are enough. */
-  protected gatherUntil: number
+  #gatherUntil: number | undefined
 
   constructor(id: number, context: RequestContext) {
     this.id = id
     this.context = context
     this.retries = new Retries(context)
-    this.gatherUntil = context.now() + clientSettings.gatherMs
+  }
+
+  /** Returns whether f+1 answers have to do. The time for more runs only while there are so many: nobody may have been connected before. */
+  protected hasGathered(answers: number, now: number): boolean {
+    if (answers <= this.context.faults) this.#gatherUntil = undefined
+    else this.#gatherUntil ??= now + clientSettings.gatherMs
+    return now >= (this.#gatherUntil ?? Number.POSITIVE_INFINITY)
   }
 
   abstract begin(link: ValidatorLink): void
@@ -130,7 +137,7 @@ export abstract class Question<T> implements Request {
    * all connected ones, at least a quorum: a liar and one that is behind may well connect and answer first.
    */
   protected isDenied(denials: number, hasAnswered: (link: ValidatorLink) => boolean, now: number): boolean {
-    return denials > this.context.faults && (now >= this.gatherUntil || this.haveAllAnswered(hasAnswered))
+    return denials > this.context.faults && (this.hasGathered(denials, now) || this.haveAllAnswered(hasAnswered))
   }
 
   /** Returns whether a quorum is connected, and all connected validators have answered. */

@@ -76,7 +76,9 @@ export class Submission extends Question<VerifiedAnswer> {
   }
 
   #refused(link: ValidatorLink, error: MupibError, retryAfterMs: number | undefined): void {
-    if (mayPass(error.code)) {
+    // A liar and validators that are behind, one after the other, could otherwise stop a member that has just been renewed.
+    const isBehind = error.code === 'unknown_signer' && this.record.record.signer === this.context.fingerprint
+    if (mayPass(error.code) || isBehind) {
       this.retries.later(link, retryAfterMs)
     } else {
       this.#refusals.set(link.index, error)
