@@ -15,6 +15,7 @@ import {
 } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import { groupDigest, verifyPayload, verifyToken } from '../../proto/token.ts'
+import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import {
   type HolderPayment,
@@ -292,8 +293,16 @@ export class Intake {
     const { store } = this.#context
     const { block = 0 } = this.#parts.authorizations.known(digest)?.statement ?? {}
     const { groups = [], transactions = [] } = store.block(user, block)?.record.record ?? {}
-    const payment = transactions.find(transaction => bytesEqual(transaction.signature, signature))
-    return payment && { ...payment, tokens: payment.tokens.map(token => ({ ...token, group: groups[token.group]! })) }
+    // not by its signature, which a thief of the key can copy to any other
+    const verdicts = store.blockAnswer(user, block)?.answer.transactionLeaves.map(decodeTransactionVerdict) ?? []
+    const payment = transactions[verdicts.findIndex(({ payload }) => payload === digest)]
+    return (
+      payment && {
+        ...payment,
+        signature,
+        tokens: payment.tokens.map(token => ({ ...token, group: groups[token.group]! })),
+      }
+    )
   }
 
   /**

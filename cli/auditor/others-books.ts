@@ -79,7 +79,7 @@ async function paidIn(rows: Iterable<FieldReader> | AsyncIterable<FieldReader>):
     if (row.raw('kind') === 'redeem')
       redemptions.push({ record: referenceOf(row), amount: String(row.amount('amount', limits.amount)) })
     else if (row.raw('kind') === 'transfer') {
-      const [, amount] = /^-(\d{1,19})$/.exec(row.text('amount')) ?? row.fail('amount', 'a debit')
+      const [, amount] = /^(?:-|(?=0$))(\d{1,19})$/.exec(row.text('amount')) ?? row.fail('amount', 'a debit')
       const payee = row.has('payee') ? row.hex('payee', 32) : 'nobody'
       transfers.push({ payload: referenceOf(row), payee, amount: amount! })
     }

@@ -14,7 +14,7 @@ import { toMupibError } from '../shared/errors.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { unsignedPayment } from '../shared/payment.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
-import type { Change, Context } from './context.ts'
+import type { AuditorHome, Change, Context } from './context.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
@@ -34,6 +34,9 @@ type Paid = ReadonlyMap<Digest, SignedStatement<Transfer>>
 
 const isDecided = (store: AuditorStore, payload: Digest): boolean =>
   (store.payments.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
+
+const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
+  (own.bankLimits.get(members.bankOf(bank)?.name ?? '') ?? 0n) > 0n
 
 /** Takes up the own blocks and transfers that the store lacks. Throws if the auditor's bank does not answer. */
 export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
@@ -90,11 +93,11 @@ async function paidBefore({ home, store, log }: Context, { checks }: RecoveryPar
 
 /** Returns blocks that are undecided in an old copy although the ledger has later ones. */
 function openBlocksBefore({ store }: Context, lost: readonly LostBlock[]): LostBlock[] {
+  const names = new Set(lost.map(({ user, number }) => `${user} ${number}`))
   return [...new Set(lost.map(({ user }) => user))].flatMap(user => {
     const number = (store.user(user)?.last.number ?? 0) + 1
     const open = store.block(user, number)
-    const isLost = lost.some(block => block.user === user && block.number === number)
-    return open && !isLost ? [{ user, number, digest: open.record.digest }] : []
+    return open && !names.has(`${user} ${number}`) ? [{ user, number, digest: open.record.digest }] : []
   })
 }
 
@@ -130,6 +133,8 @@ export async function recoverBlock(
     // A thief's block shows no approval: nobody is paid for more than the user has given up.
     const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
     if (isUnpromised && !isSigned[at]) return { answer: 'declined', reason: 'block_invalid', block: number }
+    if (isUnpromised && !transaction.tokens.every(({ bank }) => isAccepted(home, bank)))
+      return { answer: 'declined', reason: storeLost, block: number }
     // The verdict decided the pending payment. The others had been approved, whatever happened to their tokens.
     const byVerdict = pendingAnswer(transaction, number)
     if (record.pending && at === transactions.length - 1) return byVerdict
@@ -143,7 +148,10 @@ export async function recoverBlock(
   // no bank pays for a block with an unsigned payment
   const unsigned = transactions.filter((_, at) => !isSigned[at])
   const isRedeemable = unsignedPayment(unsigned, record.user) === undefined
-  const changes = [...ruled, parts.settling.book({ user, number, record: digest, height, transactions }, isRedeemable)]
+  const changes = [
+    ...ruled,
+    parts.settling.book({ user, number, record: digest, height, transactions }, { isRedeemable, mayBeThiefs }),
+  ]
   return {
     operations: [
       ...store.putBlock(user, {

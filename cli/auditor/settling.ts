@@ -145,9 +145,10 @@ export class Settling {
   }
 
   /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. */
-  book(decided: DecidedBlock, isRedeemable = true): Change {
+  book(decided: DecidedBlock, { isRedeemable, mayBeThiefs } = { isRedeemable: true, mayBeThiefs: false }): Change {
     const due = isRedeemable ? this.#redemptionsOf(decided) : []
-    const books = [...this.#putLosses(decided), this.#putBooks(decided)]
+    // a thief can make up tokens in any bank's name for which nobody is charged
+    const books = [...(mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
     for (const { payload } of decided.transactions) this.#recent.delete(payload)
     return {
       operations: [

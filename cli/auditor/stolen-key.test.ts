@@ -11,15 +11,20 @@ import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks } from '../shared/identity.ts'
+import { MemberBook } from '../shared/member-book.ts'
+import type { Output } from '../shared/output.ts'
+import { readSignedParts } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
-import { AuditorWorld, said } from '../testing/auditor.ts'
+import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { altered } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import { auditBooks } from './audit.ts'
 import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
+import { othersBooks } from './others-books.ts'
 import { trustFileJson } from './reports.ts'
+import { TrustBook } from './trust-book.ts'
 
 /** Revokes an auditor's key and gives it another. */
 async function rekey(world: AuditorWorld, { dir, fingerprint }: AuditorHome): Promise<AuditorHome> {
@@ -64,6 +69,83 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   expect(auditor.context.store.user(user.key)!.terms.w0).toBe(6)
   await expect(trustFileJson(auditor, user.key)).rejects.toMatchObject({ code: 'conflict' })
   expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
+})
+
+/** Starts an auditor and a user, then lets a thief act with the auditor's key, and recovers with another. */
+async function afterTheft(
+  own: Record<string, unknown>,
+  steal: (world: AuditorWorld, user: TestUser, transfer: (payload: string) => Promise<unknown>) => unknown,
+) {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0, ...own }, store)
+  const user = await world.user(2)
+  await robbed.close()
+  const { network, fingerprint: signer, key, certificate } = robbed.home
+  await steal(world, user, payload => {
+    const order = { network, signer, payload, time: Date.now(), bank: 'bank', payee: world.vendor.key.publicKey }
+    return world.bank.transfer([signStatement({ kind: 'transfer', ...order, amount: 0n }, key)], certificate)
+  })
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
+  world.onClose(() => auditor.close())
+  return { world, user, auditor }
+}
+
+it('blames no bank for tokens that the thief has made up, and reconciles after a transfer of nothing', async () => {
+  const { auditor } = await afterTheft({}, (world, user, transfer) => {
+    const madeUp = { ...world.pay(user, [{ ...user.tokens[0]!, index: 1_000 }]), signature: new Uint8Array(64) }
+    decideBlock(world.net.ledger, user.identity.key, [madeUp])
+    return transfer(world.digest(madeUp))
+  })
+  expect(auditor.banks.of('bank').atRisk).toBe(0n)
+  const { unchecked } = await othersBooks({ dir: auditor.home.dir } as Output, await auditBooks(auditor))
+  expect(unchecked).toEqual([])
+})
+
+it('pays nobody for the thief’s block with tokens of a bank that it does not accept', async () => {
+  let payment!: ReturnType<AuditorWorld['pay']>
+  const { world, user, auditor } = await afterTheft({ limits: { banks: { bank: '0' } } }, (world, user) => {
+    payment = world.pay(user, user.tokens)
+    decideBlock(world.net.ledger, user.identity.key, [payment])
+  })
+  const answer = await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)
+  expect(said(answer)).toBe('declined store_lost')
+})
+
+it('shows a wallet its own newest payment, not the thief’s with the same signature', async () => {
+  const { user, auditor } = await afterTheft({}, (world, user) => {
+    const [genuine, other] = user.tokens.map(token => world.pay(user, [token]))
+    decideBlock(world.net.ledger, user.identity.key, [{ ...other!, signature: genuine!.signature }, genuine!])
+  })
+  const holder = user.identity.key.publicKey
+  const newest = await auditor.intake.newestOf(holder)
+  expect(() => readSignedParts(newest, 'auditor', holder)).not.toThrow()
+})
+
+it('does not start with a certificate before the ledger has it, and its bank takes no transfer under it', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const first = await world.auditor({})
+  await first.close()
+  const { certificate, key, network } = await identify(world.net, 'auditor', 'auditor', keyOf('auditor'))
+  const order = { network, signer: certificate.facts.fingerprint, payload: 'ab'.repeat(32), time: 0, bank: 'bank' }
+  const transfer = signStatement({ kind: 'transfer', ...order, payee: world.vendor.key.publicKey, amount: 1n }, key)
+  await expect(world.bank.transfer([transfer], certificate)).rejects.toMatchObject({ code: 'bad_signature' })
+
+  fs.writeFileSync(path.join(first.home.dir, 'certificate.pem'), certificateToPem(certificate))
+  const home = openAuditorHome(first.home.dir)
+  const taken = vi.spyOn(MemberBook.prototype, 'take')
+  const pastMembers = vi.spyOn(TrustBook, 'open')
+  onTestFinished(() => void vi.restoreAllMocks())
+  const starting = world.auditorAt(home)
+  for (const batches of [1, 2]) {
+    world.net.ledger.idle()
+    await vi.waitUntil(() => taken.mock.calls.length >= batches, 10_000)
+  }
+  expect(pastMembers).not.toHaveBeenCalled()
+  admit(world.net, certificate)
+  await (await starting).close()
 })
 
 it('does not contradict an approval in a block of its own that it must take for a thief’s', async () => {

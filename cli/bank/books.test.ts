@@ -83,7 +83,8 @@ async function orderFor(name: string) {
   await bank.deposit(auditor, createAmount(5n), `float for ${name}`)
   const { certificate } = await identify(net, 'auditor', 'auditor', auditorKey)
   const payload = sha256Hex(Buffer.from(`a payment to ${name}`))
-  const heading = { network: net.ledger.network, signer: certificate.facts.fingerprint, payload, time: Date.now() }
+  const { fingerprint: signer } = bank.home.members.named('auditor', 'auditor').certificates[0]!
+  const heading = { network: net.ledger.network, signer, payload, time: Date.now() }
   const order: Transfer = { kind: 'transfer', ...heading, bank: 'bank', payee: vendor.publicKey, amount: 5n }
   const transfer = () => bank.transfer([signStatement(order, auditorKey)], certificate)
   return { transfer, payload, account: toHex(vendor.publicKey) }

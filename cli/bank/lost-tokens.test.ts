@@ -9,7 +9,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
-import { signRecord, unnumbered } from '../../proto/records.ts'
+import { decodeRecord, type Return, signRecord, unnumbered } from '../../proto/records.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
@@ -79,6 +79,17 @@ it('also for a channel between two keys of one user, which only a thief of the b
   await restart(store)
   await bank.channels.close(channel, byVendor(2))
   expect([balance(next.key), await faults()]).toEqual([30n, []])
+})
+
+it('and a holder who repeats a return hears of the refund, not of a thief’s copy of it', async () => {
+  await open('alice', 10)
+  const given = returnWith(net.ledger.network, alice, (await buy(alice, 10)).tokens)
+  const first = await bank.takeBack(given)
+  await bank.close()
+  const { record } = decodeRecord(net.ledger.records.get(first.record)!)
+  net.ledger.take(signRecord({ ...(record as Return), number: 2, previous: first.record }, keyOf('bank')).bytes)
+  await restart(store)
+  expect((await bank.takeBack(given)).refunded).toBe(10)
 })
 
 it('but not for a thief’s publication, which the log does not call published', async () => {

@@ -164,10 +164,12 @@ export class Returns {
   async takeUp(signed: SignedRecord<Return>, kept: KeptAnswer): Promise<void> {
     const { tokens, records } = this.#context
     const { number } = signed.record
+    const payload = this.#payloadOf(signed.record)
     await this.refund(signed.record, kept, [
       records.putRecord(signed),
       records.putAnswer('return', number, kept),
-      tokens.putReturnOf(this.#payloadOf(signed.record), number),
+      // a thief of the key may have submitted it again
+      tokens.putReturnOf(payload, tokens.returnOf(payload) ?? number),
     ])
   }
 

@@ -35,9 +35,8 @@ function payerOf(
   const isPayee = [toHex(by.facts.publicKey), ...by.replacedKeys].includes(toHex(payee))
   const name = by.role === 'auditor' ? by.name : isPayee ? members.ofCertificate(signer)?.name : undefined
   const certificates = (name !== undefined && members.find('auditor', name)?.certificates) || []
-  const own = [...certificates, ...(by.role === 'auditor' ? [by.facts] : [])].find(
-    ({ fingerprint }) => fingerprint === signer,
-  )
+  // not the caller's own if the ledger lacks it: the auditor could not check the transfer when it recovers
+  const own = certificates.find(({ fingerprint }) => fingerprint === signer)
   // the auditor itself may bring what it signed with a retired key; from others, it could be a thief's
   const isOthers = by.role !== 'auditor' && members.isRetired(signer, Date.now())
   if (!own || isOthers || !verifyStatement({ content, statement, signature }, own.publicKey))

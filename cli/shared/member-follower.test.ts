@@ -40,6 +40,7 @@ async function open(): Promise<{ readonly members: Members; readonly book: Membe
   const members = new Members(net.genesis)
   const book = await MemberBook.open(members, database)
   const follower = await MemberFollower.open(client, book, {
+    home: { role: 'bank', name: 'bank', fingerprint: net.genesis.members[0]!.certificate.fingerprint },
     log: ({ error }) => logged.push(error),
     stopOn: error => errors.push(error),
   })

@@ -1,5 +1,7 @@
 // Lets banks and auditors learn about members and revocations from the ledger, continuing after a restart (P12).
 import type { LedgerClient } from '../../node/client/types.ts'
+import type { Digest } from '../../proto/hash.ts'
+import type { Role } from '../../proto/records.ts'
 import { decidedRecords } from './decided-records.ts'
 import { authorityKinds, type MemberBook } from './member-book.ts'
 
@@ -11,6 +13,7 @@ export const blocksAfterLoss = 2
 
 /** The party that follows. */
 interface Owner {
+  readonly home: { readonly role: Role; readonly name: string; readonly fingerprint: Digest }
   log(event: { readonly kind: string; readonly error: string }): void
   stopOn(error: unknown): void
 }
@@ -30,7 +33,7 @@ export class MemberFollower {
 
   /**
    * Resolves once everything is known up to the height that f+1 validators have reached, and as many blocks `more`,
-   * however long that takes.
+   * however long that takes. The owner's certificate must be among that: nobody could check what it signs otherwise.
    * Close this before the client and the book. A later failure stops the owner, which must not go on
    * serving without hearing of revocations. Rejects with `stopped` if the client closes, and with the store's errors.
    */
@@ -45,7 +48,7 @@ export class MemberFollower {
     return new Promise((resolve, reject) => {
       let isThere = false
       const note = (): void => {
-        isThere ||= this.#book.height >= height
+        isThere ||= this.#book.height >= height && !this.#awaitsCertificate()
         if (isThere) resolve()
       }
       note()
@@ -55,6 +58,13 @@ export class MemberFollower {
         else reject(error)
       })
     })
+  }
+
+  /** Returns whether the owner is a member whose certificate the ledger lacks. One that is none fails to start anyway. */
+  #awaitsCertificate(): boolean {
+    const { role, name, fingerprint } = this.#owner.home
+    const certificates = this.#book.members.find(role, name)?.certificates
+    return certificates?.every(known => known.fingerprint !== fingerprint) ?? false
   }
 
   async #follow(onBatch: () => void): Promise<void> {

@@ -49,7 +49,7 @@ export async function askingLedger<T>(
   const blocks = `, then waiting for ${blocksAfterLoss} new blocks, up to ${Math.ceil(blocksMs / 1000)} s if it is idle`
   output.progress(`asking the ledger where it stands${recover ? blocks : ''}`)
   const hint =
-    'still waiting: validators must be running and reachable, and they turn away a key that was revoked or never admitted'
+    'still waiting: validators must be running and reachable, and the certificate must be admitted and its key not revoked'
   const timer = setTimeout(() => output.progress(hint), blocksMs + slowStartMs)
   return start().finally(() => clearTimeout(timer))
 }

@@ -1,6 +1,7 @@
 // A bank that serves over HTTP, with scripted validators and parties that call it, for tests. Checks every answer
 // against its schema.
 
+import { vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
@@ -15,7 +16,7 @@ import { type Peer, signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateToText, type Identity } from '../shared/identity.ts'
 import { toJson } from '../shared/output.ts'
 import { groupFromJson } from '../shared/payment.ts'
-import { identify } from './bank.ts'
+import { admit, identify } from './bank.ts'
 import { writeHome } from './homes.ts'
 
 export interface Withdrawn {
@@ -70,6 +71,8 @@ export class ServedBank {
     })
     const base = await server.listen({ port: 0, host: '127.0.0.1' })
     const auditor = await identify(net, 'auditor', 'auditor', keyOf('auditor'))
+    admit(net, auditor.certificate)
+    await vi.waitUntil(() => home.members.ofCertificate(auditor.certificate.facts.fingerprint))
     const served = new ServedBank({ net, bank, base, checks, operator, auditor }, async () => {
       await server.close()
       await bank.close()

@@ -150,8 +150,8 @@ export const formerBugs: readonly PlantedBug[] = [
     'a bank refuses transfers that an auditor signed under its former certificate',
     change(
       'cli/bank/transfers.ts',
-      '({ fingerprint }) => fingerprint === signer,',
-      "({ fingerprint }) => fingerprint === signer && !(by.role === 'auditor' && signer !== by.facts.fingerprint && BUG),",
+      'fingerprint === signer)',
+      "fingerprint === signer && !(by.role === 'auditor' && signer !== by.facts.fingerprint && BUG))",
     ),
   ),
   bug(
