@@ -77,14 +77,17 @@ export function drawExperiment(seed: number): Manifest {
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
-  // unlike a till, a swindler does not show an auditor what its lost store had approved
-  const isSwindled = seed % 10 === 6 && !manifest.faults.some(({ action }) => action === 'oldSnapshot')
-  const load = { ...manifest.load, swindles: isSwindled ? 0.3 : 0 }
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
-  const plain = { ...manifest, load, faults }
+  const plain = { ...manifest, faults }
   const twisted = twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
   // not one of the twists, because most schedules have no channels
-  return seed % 20 === 1 ? withCrowd(new Random(seed).fork(87), twisted) : twisted
+  if (seed % 20 === 1) return withCrowd(new Random(seed).fork(87), twisted)
+  // unlike a till, a swindler does not show an auditor what its lost store had approved
+  const isLoss = (fault: Fault): boolean =>
+    fault.action === 'oldSnapshot' || (fault.action === 'wipe' && fault.nodes.includes('auditor'))
+  return seed % 10 === 6 && !twisted.faults.some(isLoss)
+    ? { ...twisted, load: { ...twisted.load, swindles: 0.3 } }
+    : twisted
 }
 
 /** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
