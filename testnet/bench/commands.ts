@@ -43,12 +43,7 @@ function withBench(program: Command, usage: string, description: string, given?:
     bench
       .option('--validators <n>', 'validators of the network; sync and degraded need 4 or more', wholeNumber(1, 128), 4)
       .option('--auditors <n>', 'of purchases: auditors among which the users are divided', wholeNumber(1, 16), 1)
-      .option(
-        '--warm-up <n>',
-        'seconds of load before throughput, latency and purchases count',
-        wholeNumber(0, 600),
-        15,
-      )
+      .option('--warm-up <n>', 'seconds of load before it counts', wholeNumber(0, 600), 15)
   return bench
     .option(
       '--out <dir>',

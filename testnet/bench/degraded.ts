@@ -4,9 +4,10 @@ import { rounded } from '../../cli/shared/statistics.ts'
 import { killActor } from '../network/control.ts'
 import type { Progress } from '../network/network.ts'
 import { onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
+import { BlockLoad, tokensPerBlock } from './block-load.ts'
 import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
+import { blocksFor } from './throughput.ts'
 
 /** Seconds after the death within which the others get over it; they are not measured. */
 const recoverySeconds = 5
@@ -14,7 +15,6 @@ const recoverySeconds = 5
 /** Measuring longer says nothing more, and every second takes tokens that are signed before. */
 const secondsMax = 10
 
-const tokensPerSecondMax = 20_000
 const blocksInFlight = 64
 
 const viewEnds = ['timedOut', 'skipped'] as const
@@ -35,12 +35,13 @@ export async function benchDegraded(
 ): Promise<BenchRow[]> {
   const seconds = Math.min(options.seconds, secondsMax)
   return onBenchNetwork(options.validators, progress, signal, async bench => {
-    const blocks = await prepareBlocks(bench, 2 * seconds + recoverySeconds, tokensPerSecondMax, progress)
+    const blocks = await blocksFor(bench, { ...options, seconds: 2 * seconds + recoverySeconds }, progress)
     const [dead, ...survivors] = bench.network.files.validators.toReversed()
     const http = (name: string): string => bench.network.processes.get(name)!.run.http
     const endsNow = (): Promise<ViewEnds[]> => Promise.all(survivors.map(({ name }) => viewEndsOf(http(name))))
     const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
-    progress(`submitting to all for ${seconds} s, ${blocksInFlight} blocks in flight`)
+    progress(`submitting to all for ${options.warmUp} + ${seconds} s, ${blocksInFlight} blocks in flight`)
+    await load.pass(options.warmUp, signal)
     const whole = await load.rate(seconds, signal)
     progress(`killing ${dead!.name}; measuring again after ${recoverySeconds} s`)
     await killActor(dead!)

@@ -6,11 +6,11 @@ import { MupibError } from '../../proto/errors.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import type { Progress } from '../network/network.ts'
 import { onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
+import { BlockLoad, tokensPerBlock } from './block-load.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
-import { fullLoad } from './throughput.ts'
+import { blocksFor, fullLoad } from './throughput.ts'
 
-const { tokensPerSecondMax, blocksInFlight } = fullLoad
+const { blocksInFlight } = fullLoad
 
 /** Resolves when the validator at this address has the final block of a height. */
 async function reachHeight(http: string, height: number, signal: AbortSignal): Promise<void> {
@@ -28,12 +28,13 @@ async function reachHeight(http: string, height: number, signal: AbortSignal): P
 /** Rows: tokens per second decided without the validator, and fetched by it afterwards. */
 export async function benchSync(options: BenchOptions, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
   return onBenchNetwork(options.validators, progress, signal, async bench => {
-    const blocks = await prepareBlocks(bench, options.seconds, tokensPerSecondMax, progress)
+    const blocks = await blocksFor(bench, options, progress)
     const { validators } = bench.network.files
     const absent = validators.at(-1)!
     await killActor(absent)
-    progress(`submitting for ${options.seconds} s while ${absent.name} is away`)
+    progress(`submitting for ${options.warmUp} + ${options.seconds} s while ${absent.name} is away`)
     const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
+    await load.pass(options.warmUp, signal)
     const live = await load.rate(options.seconds, signal)
     await load.stop(signal)
     const { http } = bench.network.processes.get(validators[0]!.name)!.run
