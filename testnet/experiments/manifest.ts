@@ -54,12 +54,20 @@ const party = (names: RegExp, others: string) =>
 /** For a fault that has no options. */
 const plain = z.strictObject({}).transform(() => ({}))
 
+/** What each sender can flood with. */
+export const floodsBy = {
+  auditor: ['records', 'forgeries', 'claims', 'garbage'],
+  user: ['requests'],
+  stranger: ['connections', 'identities', 'requests'],
+} as const
+
 /** What is broken, by name; exactly one in each fault. */
 const actions = {
   // network
   delay: z.strictObject({ links, by: duration, jitter: duration.default(0) }),
   throttle: z.strictObject({ links, kilobytesPerSecond: z.number().int().min(1) }),
-  loss: z.strictObject({ links, rate: share }),
+  /** More would be an outage, which has a fault of its own. */
+  loss: z.strictObject({ links, rate: z.number().min(0).max(0.9) }),
   reset: z.strictObject({ links }),
   halfOpen: z.strictObject({ links }),
   flap: z.strictObject({ links, down: duration, up: duration }),
@@ -110,8 +118,9 @@ const actions = {
   clockDrift: z.strictObject({ nodes: targets, rate: z.number().min(-0.5).max(0.5) }),
   // parties
   flood: z.strictObject({
-    by: z.enum(['auditor', 'user', 'validator', 'stranger']),
-    what: z.enum(['records', 'forgeries', 'claims', 'garbage', 'requests', 'connections']).default('records'),
+    by: z.enum(['auditor', 'user', 'stranger']),
+    /** Left out, the first of `floodsBy`. */
+    what: z.enum([...new Set(Object.values(floodsBy).flat())]).optional(),
     perSecond: z.number().int().min(1).default(200),
   }),
   revoke: party(
@@ -271,7 +280,7 @@ const load = z
       .prefault({}),
     /** Share of the purchases after which the user gives a token back to the bank; a cheat gives back one that it has spent. */
     returns: share.default(0),
-    /** Share of the honest payments that an auditor puts into its own blocks although they name another one. */
+    /** Share of the honest payments that an auditor sees in flight and puts into its own blocks, although they name another one. */
     thefts: share.default(0),
     /** Share of the honest purchases at a vendor that signs a refusal, and presents the payment all the same. */
     swindles: share.default(0),
@@ -316,7 +325,7 @@ const expect = z
     delivered: z.number().int().min(0).optional(),
     /** The next verdict after the faults, at most. */
     recoversIn: duration.optional(),
-    /** Share of the rate before the faults that remains during them, at least. */
+    /** Tokens decided in a second of the faults, as a share of those paid with in a second before them; at least. */
     rateKept: share.optional(),
     /** Of the channels together; each number is the least. */
     channels: z

@@ -261,6 +261,22 @@ expect: {verdicts: {01: 3, 11: 4}}
         '2:11 faults[0].wipe: only its operator could tell an empty bank about its accounts (write oldSnapshot, or name other processes)',
       ],
     ],
+    [
+      'a flood that its sender cannot send, and links of a lone validator',
+      'network: {validators: 1}\nfaults:\n  - flood: {by: stranger, what: records}\n  - isolate: {nodes: v1}',
+      [
+        '3:33 faults[0].flood.what: is not what this sender has (write connections or identities or requests)',
+        '4:14 faults[1].isolate: one validator has no links to others (write "validators: 4" under network)',
+      ],
+    ],
+    [
+      'a clock with two faults at once, and a stall that nobody could see',
+      'load: {probes: 0}\nexpect: {stalls: true}\nfaults:\n  - {every: 2s, clockJump: {nodes: v1, by: +1s}}',
+      [
+        '2:18 expect.stalls: needs probes (leave out "probes: 0")',
+        '4:5 faults[0]: comes while the same clock is still wrong (end the earlier fault first; a jump lasts)',
+      ],
+    ],
   ])('tells of %s', (_, text, problems) => {
     expect(told(text)).toEqual(problems)
   })
@@ -306,8 +322,8 @@ test('an experiment written as a file reads as the same experiment', () => {
     littleHeap: '{nodes: all, megabytes: 64}',
     noDescriptors: '{nodes: bank, limit: 64}',
     clockSkew: '{nodes: v1, by: +5s}',
-    clockJump: '{nodes: v1, by: -1500ms}',
-    clockDrift: '{nodes: v1, rate: -0.01}',
+    clockJump: '{nodes: v2, by: -1500ms}',
+    clockDrift: '{nodes: v3, rate: -0.01}',
     flood: '{by: stranger, what: connections}',
     revoke: '{member: auditor}',
     oldWallet: '{}',
@@ -322,7 +338,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     lostCalls: '{nodes: bank, rate: 0.1}',
     slowCalls: '{nodes: [auditor, vendor-1], by: 2s}',
   }
-  const every = (name: string): string => (name === 'join' ? '' : 'every: 2500ms, ')
+  const every = (name: string): string => (['join', 'clockJump'].includes(name) ? '' : 'every: 2500ms, ')
   const faults = actionNames.map(name => `  - {at: 1s, for: 2s, ${every(name)}${name}: ${parts[name] ?? nodes}}`)
   const manifest = parseManifest(
     `${head}about: |\n  Two\n  lines.\nnetwork: {banks: 2, auditors: 2, byzantine: {v4: silent}}\nexpect: {verdicts: {00: 1, 01: 2}, recoversIn: 4s}\nfaults:\n${faults.join('\n')}\n`,

@@ -71,6 +71,8 @@ export interface ExperimentReport {
   /** Of a simulation: the same for the same seed everywhere. */
   readonly traceHash: string | undefined
   readonly findings: readonly Finding[]
+  /** What should have come to its end and did not. Reports of earlier versions lack it. */
+  readonly unfinished?: readonly string[]
   readonly expectations: readonly Expectation[]
   readonly phases: readonly { readonly phase: string; readonly atMs: number }[]
   readonly faults: readonly ReportedFault[]

@@ -5,8 +5,9 @@ import { faultsTolerated } from '../../proto/chain.ts'
 import { limits } from '../../proto/limits.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
 import type { Flaw } from './explain.ts'
-import { type Fault, type Manifest, newcomersOf } from './manifest.ts'
+import { type Fault, floodsBy, type Manifest, newcomersOf } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
+import { stretchesOf } from './real/schedule.ts'
 import { type Path, timeText } from './schema.ts'
 
 interface Named {
@@ -142,6 +143,45 @@ function choicesFor({ action }: Fault, at: number, { network }: Manifest): Flaw[
   return [{ path: ['faults', at, action], message: `needs two ${kind}`, hint: `write "${kind}: 2" under network` }]
 }
 
+/** Refuses what would be reported, and not happen. */
+function idleIn(fault: Fault, at: number, { network }: Manifest): Flaw[] {
+  const path = ['faults', at, fault.action]
+  if (fault.action === 'flood' && fault.what && !floodsBy[fault.by].some(what => what === fault.what))
+    return [
+      {
+        path: [...path, 'what'],
+        message: 'is not what this sender has',
+        hint: `write ${floodsBy[fault.by].join(' or ')}`,
+      },
+    ]
+  if (
+    network.validators === 1 &&
+    ('links' in fault || ['cut', 'partition', 'isolate', 'bridge', 'followLeader'].includes(fault.action))
+  )
+    return [{ path, message: 'one validator has no links to others', hint: 'write "validators: 4" under network' }]
+  return []
+}
+
+/** Each clock has one shift, so the later of two faults would replace the other. */
+function clocksOf({ faults, phases }: Manifest): Flaw[] {
+  const stretches = stretchesOf(faults, phases.faults).flatMap(({ fault: at, from, to }) => {
+    const fault = faults[at]!
+    if (!fault.action.startsWith('clock') || !('nodes' in fault)) return []
+    return [{ at, from, to: fault.action === 'clockJump' ? phases.faults : to, nodes: fault.nodes }]
+  })
+  const second = stretches.find(({ from, nodes }, nth) =>
+    stretches.slice(0, nth).some(first => from < first.to && first.nodes.some(node => nodes.includes(node))),
+  )
+  const message = 'comes while the same clock is still wrong'
+  return second ? [{ path: ['faults', second.at], message, hint: 'end the earlier fault first; a jump lasts' }] : []
+}
+
+/** Only probes ask the ledger all the time: without them, an idle one looks like one that is stuck. */
+const unprobedIn = ({ load, expect }: Manifest): Flaw[] =>
+  (['stalls', 'recoversIn'] as const)
+    .filter(key => load.probes === 0 && expect[key] !== undefined)
+    .map(key => ({ path: ['expect', key], message: 'needs probes', hint: 'leave out "probes: 0"' }))
+
 function misbehavioursOf({ network, phases }: Manifest): Flaw[] {
   return Object.entries(network.byzantine).flatMap(([node, entry]): Flaw[] => {
     const { name, file, from, options } = misbehaviourOf(entry)
@@ -264,6 +304,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
       ...newcomersIn(fault, at, newcomersOf(manifest)),
       ...emptiedBanksIn(fault, at),
       ...choicesFor(fault, at, manifest),
+      ...idleIn(fault, at, manifest),
       ...unknownNames(named, known),
       ...sides(fault, named),
     ]
@@ -276,5 +317,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
     ...deadlineOf(manifest),
     ...channelsOf(manifest),
     ...faults,
+    ...(faults.length === 0 ? clocksOf(manifest) : []),
+    ...unprobedIn(manifest),
   ]
 }

@@ -63,7 +63,7 @@ describe('withSettings', () => {
     expect(failing('validators=1')).toMatchObject({
       code: 'bad_input',
       message: expect.stringMatching(
-        /slow-link\.yaml with network\.validators=1:\d+:\d+: faults\[1\]\.throttle\.links\.of\[0\]: /,
+        /slow-link\.yaml with network\.validators=1:\d+:\d+: faults\[0\]\.delay: one validator has no links/,
       ),
     })
     expect(failing('timeout=soon')).toMatchObject({ code: 'bad_input', hint: expect.stringMatching(/250ms/) })

@@ -5,7 +5,7 @@ import type { AllReport } from './all.ts'
 import type { Experiment } from './library.ts'
 import type { Measures } from './measures.ts'
 import type { ReplayReport } from './replay.ts'
-import { loadText, loadWarning } from './report/text.ts'
+import { loadText, warningsOf } from './report/text.ts'
 import type { ExperimentReport, Percentiles } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
 import { type EngineName, engineNames, enginesFor, leftOutBy } from './support.ts'
@@ -100,7 +100,7 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
       ['again', report.command],
     ]),
     '',
-    ...[loadWarning(load)].flatMap(warning => (warning === undefined ? [] : [warning, ''])),
+    ...warningsOf(report).flatMap(warning => [warning, '']),
     ...[outcomeLine(outcome), ...reasons.map(reason => `  ${reason}`)],
   ].join('\n')
 }

@@ -4,6 +4,7 @@ import { percentile } from '../../cli/shared/statistics.ts'
 import { type ChartMark, type ChartPoint, drawChart } from '../shared/chart.ts'
 import type { Manifest } from './manifest.ts'
 import type { RunResult, RunsReport } from './measures.ts'
+import { givesFault } from './support.ts'
 import { marksOf, plannedMs } from './timeline.ts'
 
 type Series = RunResult['series']
@@ -99,7 +100,12 @@ export function timeCharts(
   const labels = [...new Set(runs.map(({ value }) => (parameter === undefined ? 'median' : `${parameter}=${value}`)))]
   const resultsOf = (label: string): RunResult[] =>
     results.filter((_, at) => parameter === undefined || `${parameter}=${runs[at]!.value}` === label)
-  const { marks, isPartial } = sharedMarks(manifests)
+  const { marks, isPartial } = sharedMarks(
+    manifests.map(manifest => ({
+      ...manifest,
+      faults: manifest.faults.filter(({ action }) => givesFault(engine, action)),
+    })),
+  )
   const drawn = quantities.map(({ name, title: what, yLabel, isLogarithmic = false, of }) => {
     const series = labels.map((label, at) => {
       const own = resultsOf(label).map(result => result.series)

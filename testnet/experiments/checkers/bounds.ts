@@ -3,7 +3,7 @@
 import { networkLimits } from '../../../node/p2p/limits.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { Checker } from '../history.ts'
-import { counted, type EventOf, honestOf, Inquiry } from './inquiry.ts'
+import { counted, type EventOf, Inquiry } from './inquiry.ts'
 
 const MiB = 1024 * 1024
 
@@ -41,13 +41,12 @@ function excessOf(sample: Sample, before: Sample | undefined): string | undefine
 /** Looks at samples from the first flood on: what it made a node hold may not grow later either. */
 export const boundedUnderFlood: Checker = run => {
   const inquiry = new Inquiry('I12', 'memory, descriptors and queues stay bounded while a flood is on')
-  const honest = new Set(honestOf(run))
   const before = new Map<string, Sample>()
   const peaks = { rssBytes: 0, descriptors: 0, pending: 0 }
   let isFlooded = false
   for (const event of run.history) {
     if (event.type === 'fault' && event.action === 'flood' && event.edge === 'begins') isFlooded = true
-    if (event.type !== 'sample' || !honest.has(event.node)) continue
+    if (event.type !== 'sample' || run.adversaries.includes(event.node)) continue
     if (!isFlooded) {
       before.set(event.node, event)
       continue

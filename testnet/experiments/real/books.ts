@@ -163,15 +163,18 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
   const shown = await Promise.all(
     [...auditors].map(async ([auditor, call]) => {
       const blocks = await blocksOf(call)
-      return blocks
-        .filter(({ state }) => state === 'decided')
-        .map(({ digest, latencyMs, time }) => ({
-          type: 'verdict' as const,
-          at: Date.parse(time),
-          auditor,
-          record: digest,
-          latencyMs,
-        }))
+      return (
+        blocks
+          // a recovery does not know how long the lost store had waited
+          .filter(({ state, latencyMs }) => state === 'decided' && latencyMs > 0)
+          .map(({ digest, latencyMs, time }) => ({
+            type: 'verdict' as const,
+            at: Date.parse(time),
+            auditor,
+            record: digest,
+            latencyMs,
+          }))
+      )
     }),
   )
   return shown.flat()

@@ -27,6 +27,7 @@ import type { Engine, EngineOptions, EngineRun } from '../engine.ts'
 import type { Seen } from '../history.ts'
 import { type Manifest, newcomersOf } from '../manifest.ts'
 import { misbehaviourOf } from '../misbehaviour.ts'
+import { flushAll } from './books.ts'
 import { addChannelParties, ChannelLoad, type ChannelNetwork } from './channel-load.ts'
 import { Disks, disksMissing } from './disks.ts'
 import type { FaultContext } from './faults/fault.ts'
@@ -281,10 +282,10 @@ async function conduct(run: RealRun, options: RealOptions, breaking: FaultPhase)
   await heal(run)
   recorder.see({ type: 'phase', phase: 'healed' })
   const since = performance.now()
-  const verdict = await atMost(
-    nextVerdictLimitMs,
-    observer.nextDecision().then(() => performance.now() - since),
-  )
+  const decided = observer.nextDecision().then(() => performance.now() - since)
+  // without probes, users would go on buying until one of them has filled a block
+  if (manifest.load.probes === 0) flushAll(run.context.network).catch(unlessBug)
+  const verdict = await atMost(nextVerdictLimitMs, decided)
   progress(
     verdict === undefined
       ? `no verdict within ${nextVerdictLimitMs / 1_000} s`

@@ -5,7 +5,7 @@ import type { EngineRun } from '../engine.ts'
 import type { HistoryEvent } from '../history.ts'
 import type { Manifest } from '../manifest.ts'
 import { buildReport } from './build.ts'
-import { loadWarning } from './text.ts'
+import { warningsOf } from './text.ts'
 
 const run = plausibleRun()
 const command = 'mupib experiment run rough-afternoon --seed 7'
@@ -66,8 +66,8 @@ describe('a report', () => {
     expect(tokens(report) - tokens(other)).toBe(spent)
     expect(other.series.tokens.reduce((sum, count) => sum + count, 0)).toBe(tokens(other))
     expect(other.load!.offered).toBe(report.load!.offered)
-    expect(loadWarning(other.load)).toMatch(/not reached: \d+ of/)
-    expect(loadWarning(report.load)).toBeUndefined()
+    expect(warningsOf(other)).toEqual([expect.stringMatching(/not reached: \d+ of/)])
+    expect(warningsOf(report)).toEqual([])
   })
 
   test('tells what was broken when, and what this engine could not give', () => {
@@ -128,11 +128,16 @@ describe('a report', () => {
   })
 
   test('says so if there is no rate before the faults to compare with', () => {
-    const late = having(run.history.filter(event => event.type !== 'final' || event.at > 4_000))
+    const late = having(run.history.filter(event => event.type !== 'payment' || event.at > 4_000))
     expect(buildReport(expecting({ rateKept: 0.3 }), late, command).expectations.at(-1)).toEqual({
-      text: expect.stringContaining('no token of a purchase was decided in the warm-up'),
+      text: expect.stringContaining('nothing was bought in the warm-up'),
       holds: false,
     })
+  })
+
+  test('warns of what the run has left unfinished', () => {
+    const left = having([...run.history, { at: 1, type: 'unfinished', what: 'the books are not counted' }])
+    expect(warningsOf(buildReport(plausibleManifest, left, command))).toEqual(['At the end, the books are not counted'])
   })
 
   test('fails for a bug that a process tells of, and for a trace that is not the same again', () => {

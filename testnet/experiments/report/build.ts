@@ -138,6 +138,7 @@ export function buildReport(
     environment: environment(),
     traceHash: run.traceHash,
     findings,
+    unfinished: [...eventsOf(run, 'unfinished')].map(({ what }) => what),
     expectations,
     phases: [...eventsOf(run, 'phase')].map(({ phase, at }) => ({ phase, atMs: at })),
     faults,

@@ -11,7 +11,7 @@ import { openNetwork } from '../../network/folders.ts'
 export function addReportCommand(testnet: Command): void {
   testnet
     .command('report')
-    .description('a page of what the network has done so far, from its logs and stores')
+    .description('a page of what the network has done so far, from its logs and from the validators that run')
     .option('--out <file>', 'where the page goes (default: report.html in its directory)', outputFile)
     .addHelpText('after', '\nExample:\n  mupib testnet report --out ./network.html')
     .does(async (output, options: { out?: string }) => {

@@ -5,7 +5,7 @@ import { endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
 import type { Manifest } from '../manifest.ts'
 import type { Expectation } from '../report.ts'
-import { loadFinals } from './series.ts'
+import { deliveries, loadFinals } from './series.ts'
 
 /** When the fault phase began and ended; of a run without one, the whole of it. */
 export function faultPhase(run: Run): readonly [number, number] {
@@ -79,22 +79,15 @@ export function expectationsOf(
 ): Expectation[] {
   const { expect } = manifest
   const found: Expectation[] = []
-  for (const [verdict, least] of Object.entries(expect.verdicts)) {
-    const count = verdicts[verdict] ?? 0
-    found.push({ text: `at least ${least} tokens with verdict ${verdict}: ${count}`, holds: count >= least })
-  }
+  for (const [verdict, least] of Object.entries(expect.verdicts))
+    found.push(atLeast(least, `tokens with verdict ${verdict}`, verdicts[verdict] ?? 0))
   if (expect.stalls !== undefined) {
     const longest = longestStall(run)
     const text = `${expect.stalls ? 'nothing is decided' : 'something is decided at least'} ${expect.stalls ? 'for more than' : 'every'} ${stallMs(run)} ms of the fault phase: at most ${Math.round(longest)} ms passed without a decision`
     found.push({ text, holds: longest > stallMs(run) === expect.stalls })
   }
-  if (expect.delivered !== undefined) {
-    const delivered = [...eventsOf(run, 'payment')].filter(({ outcome }) => outcome === 'delivered').length
-    found.push({
-      text: `at least ${expect.delivered} payments delivered: ${delivered}`,
-      holds: delivered >= expect.delivered,
-    })
-  }
+  if (expect.delivered !== undefined)
+    found.push(atLeast(expect.delivered, 'payments delivered', deliveries(run).length))
   if (expect.recoversIn !== undefined) {
     const took = recovery?.ms
     const text = `the next verdict within ${expect.recoversIn} ms of healing: ${took === undefined ? 'none was seen' : `${Math.round(took)} ms`}`
@@ -102,10 +95,10 @@ export function expectationsOf(
   }
   if (expect.rateKept !== undefined) {
     const [from, to] = faultPhase(run)
-    const before = tokenRate(run, phaseAt(run, 'warmUp') ?? 0, from)
-    const kept = before === 0 ? 0 : tokenRate(run, from, to) / before
-    const seen =
-      before === 0 ? 'no token of a purchase was decided in the warm-up (lengthen phases.warmUp)' : percent(kept)
+    // not what was decided then: the auditors' queues are still filling
+    const paid = deliveries(run).reduce((sum, { at, tokens }) => sum + (at < from ? tokens : 0), 0)
+    const kept = paid === 0 ? 0 : tokenRate(run, from, to) / ((paid * 1_000) / from)
+    const seen = paid === 0 ? 'nothing was bought in the warm-up (lengthen phases.warmUp)' : percent(kept)
     found.push({
       text: `at least ${percent(expect.rateKept)} of the rate before the faults: ${seen}`,
       holds: kept >= expect.rateKept,

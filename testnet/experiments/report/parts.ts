@@ -4,7 +4,7 @@ import { environmentText } from '../../shared/environment.ts'
 import type { Fault } from '../manifest.ts'
 import { misbehaviourText } from '../misbehaviour.ts'
 import type { ExperimentReport, Percentiles, ReportedFault } from '../report.ts'
-import { amountText, countText, digestText, loadText, loadWarning, roleText, timeText } from './text.ts'
+import { amountText, countText, digestText, loadText, roleText, timeText, warningsOf } from './text.ts'
 
 const marks = { pass: '✓', fail: '✗', unknown: '?' } as const
 const outcomeNames = { pass: 'Pass', fail: 'Fail', unknown: 'Unknown' } as const
@@ -42,13 +42,13 @@ export function headPart(report: ExperimentReport): string {
     ? `mupib testnet · ${engineText}`
     : `mupib experiment <strong>${e(manifest.name)}</strong> · ${engineText} · seed ${seed}`
   const list = reasons.map(reason => `<li>${e(reason)}</li>`).join('')
-  const warning = loadWarning(report.load)
+  const warnings = warningsOf(report).map(warning => `<li>${e(warning)}</li>`)
   return `<header>
 <p class="eyebrow">${eyebrow} · ${timeText(durationMs)}</p>
 <h1>${e(manifest.title)}</h1>
 <p><span class="badge outcome ${outcome}">${marks[outcome]} ${outcomeNames[outcome]}</span></p>
 ${list === '' ? '' : `<ul class="reasons ${outcome}">${list}</ul>`}
-${warning === undefined ? '' : `<ul class="reasons unknown"><li>${e(warning)}</li></ul>`}
+${warnings.length === 0 ? '' : `<ul class="reasons unknown">${warnings.join('')}</ul>`}
 ${manifest.about === '' ? '' : `<p class="about">${e(manifest.about)}</p>`}
 </header>`
 }

@@ -75,7 +75,10 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
     before = block
   }
   for (const { at, latencyMs } of deliveries(run)) stretchAt(at).latencies.push(latencyMs)
-  for (const { at, latencyMs } of eventsOf(run, 'verdict')) stretchAt(at).verdictLatencies.push(latencyMs)
+  // a verdict has only the time of its block, which is when a leader proposed that, by its own clock
+  const finalAt = new Map(firstFinals(run).flatMap(({ at, records }) => records.map(record => [record, at] as const)))
+  for (const { at, record, latencyMs } of eventsOf(run, 'verdict'))
+    stretchAt(Math.max(0, finalAt.get(record) ?? at)).verdictLatencies.push(latencyMs)
   const percentiles = (of: 'latencies' | 'verdictLatencies', share: number): (number | undefined)[] =>
     stretches.map(stretch => percentile(stretch[of], share))
   return {

@@ -36,8 +36,12 @@ export function loadText({ offered, sent, delivered, declined, unanswered }: Pur
 /** Below this share of what was due, the load is not the one that the file asks for. */
 const sentShareMin = 0.95
 
-/** A warning where users could not make the purchases that were due. */
-export function loadWarning(load: PurchaseCounts | undefined): string | undefined {
-  if (!load || load.sent >= sentShareMin * load.offered) return undefined
-  return `The load was not reached: ${countText(load.sent)} of ${countText(load.offered)} purchases were sent`
+/** Says where a run was not what its file asks for, whatever its outcome. */
+export function warningsOf({ load, unfinished = [] }: ExperimentReport): string[] {
+  const warnings = unfinished.map(what => `At the end, ${what}`)
+  if (!load || load.sent >= sentShareMin * load.offered) return warnings
+  return [
+    `The load was not reached: ${countText(load.sent)} of ${countText(load.offered)} purchases were sent`,
+    ...warnings,
+  ]
 }

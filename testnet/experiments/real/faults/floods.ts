@@ -1,16 +1,24 @@
 // Floods of records, garbage, requests and connections.
 
 import * as net from 'node:net'
+import { identityOf } from '../../../../cli/shared/actor-home.ts'
 import { exchange } from '../../../../cli/shared/exchange.ts'
+import { signedCall } from '../../../../cli/shared/http.ts'
+import { CertificateChecks } from '../../../../cli/shared/identity.ts'
+import type { WalletHome } from '../../../../cli/wallet/wallet.ts'
+import { connectLedger } from '../../../../node/client/client.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { assert } from '../../../../proto/errors.ts'
-import { type Digest, zeroDigest } from '../../../../proto/hash.ts'
+import { type Digest, sha256Hex, zeroDigest } from '../../../../proto/hash.ts'
+import { randomSeed, signingKeyFromSeed } from '../../../../proto/keys.ts'
 import { type SignedRecord, signRecord, unnumbered } from '../../../../proto/records.ts'
 import { type FloodBlock, FloodRecords, floodClient } from '../../../load/flood-records.ts'
-import { openGenesisClient } from '../../../load/genesis-client.ts'
+import { genesisSigner, openGenesisClient } from '../../../load/genesis-client.ts'
+import { openUser } from '../../../load/market.ts'
 import { pause } from '../../../shared/waiting.ts'
+import { floodsBy } from '../../manifest.ts'
 import type { Field } from '../field.ts'
-import { type Begin, type FaultContext, Skipped } from './fault.ts'
+import type { Begin, FaultContext } from './fault.ts'
 
 /** Times a second that a flood is fed, and what of it may be under way at once. */
 const feedEveryMs = 50
@@ -68,17 +76,48 @@ async function floodOfClaims({ files }: Field): Promise<Flood> {
   return { send, close: () => ledger.close() }
 }
 
-function floodOfRequests(field: Field): Flood {
-  const targets = [...field.files.vendors, ...field.files.auditors].map(({ name }) => name)
+/** Payments that are none, at tills and auditors: signed by a user who has a certificate, or by nobody. */
+function floodOfRequests(field: Field, user?: WalletHome): Flood {
+  const { vendors, auditors } = field.files
+  const caller = user && { identity: identityOf(user), checks: new CertificateChecks(user.roots), limitMs: 2_000 }
   return {
     send: async count => {
-      const base = field.http(targets[count % targets.length]!)
-      const headers = { 'content-type': 'application/json' }
-      const body = Buffer.from(count % 2 === 0 ? '{"payment": "none"}' : '{')
-      const url = new URL('/payments', base)
-      await exchange({ method: 'POST', url, headers, body, limitMs: 2_000, signal: undefined, replyBytesMax: 65_536 })
+      const at = count % (vendors.length + auditors.length)
+      const { name } = [...vendors, ...auditors][at]!
+      const base = field.http(name)
+      const [role, path] =
+        at < vendors.length ? (['vendor', '/payments'] as const) : (['auditor', '/inquiries'] as const)
+      if (caller) return signedCall(caller, { base, name, role }, 'POST', path, { payment: 'none' })
+      const request = { method: 'POST', url: new URL(path, base), headers: { 'content-type': 'application/json' } }
+      return exchange({ ...request, body: Buffer.from('{'), limitMs: 2_000, signal: undefined, replyBytesMax: 65_536 })
     },
     close: async () => {},
+  }
+}
+
+/** Each is a new key that nobody has certified. It dials every validator with a record of its own, and gives up after a second. */
+function floodOfIdentities({ files }: Field): Flood {
+  const { genesis, heading } = genesisSigner(files, floodClient)
+  const ending = new AbortController()
+  const tries = new Set<Promise<void>>()
+  const tryOne = async (): Promise<void> => {
+    const seed = randomSeed()
+    const signer = sha256Hex(seed)
+    const ledger = await connectLedger({ genesis, seed, peersFile: files.peersFile, fingerprint: signer })
+    const content = { ...heading, ...unnumbered, signer, certificate: heading.signer, reason: 'flood' }
+    ledger.submit(signRecord({ kind: 'revocation', ...content }, signingKeyFromSeed(seed))).catch(() => {})
+    await pause(1_000, ending.signal).finally(() => ledger.close())
+  }
+  return {
+    send() {
+      const tried = tryOne().finally(() => tries.delete(tried))
+      tries.add(tried)
+      return tried
+    },
+    async close() {
+      ending.abort()
+      await Promise.allSettled(tries)
+    },
   }
 }
 
@@ -114,22 +153,17 @@ function validatorAddresses(field: Field): { host: string; port: number }[] {
   })
 }
 
-async function openFlood(context: FaultContext, action: Parameters<Begin<'flood'>>[1]): Promise<Flood> {
-  switch (action.by) {
-    case 'auditor':
-      return action.what === 'claims' ? floodOfClaims(context.field) : floodOfRecords(context, action.what)
-    case 'user':
-      return floodOfRequests(context.field)
-    case 'stranger':
-      return floodOfConnections(validatorAddresses(context.field))
-    case 'validator':
-      throw new Skipped('a validator floods as an adversary: see network.byzantine')
-  }
+async function openFlood(context: FaultContext, by: string, what: string): Promise<Flood> {
+  const { field, network } = context
+  if (by === 'auditor') return what === 'claims' ? floodOfClaims(field) : floodOfRecords(context, what)
+  if (by === 'user') return floodOfRequests(field, await openUser(network, 'flooding-user', 1n))
+  if (what === 'requests') return floodOfRequests(field)
+  return what === 'identities' ? floodOfIdentities(field) : floodOfConnections(validatorAddresses(field))
 }
 
-export const flood: Begin<'flood'> = async (context, action) => {
+export const flood: Begin<'flood'> = async (context, { by, what = floodsBy[by][0], perSecond }) => {
   const { signal } = context
-  const opened = await openFlood(context, action)
+  const opened = await openFlood(context, by, what)
   const stop = new AbortController()
   const ended = AbortSignal.any([stop.signal, signal])
   let sent = 0
@@ -137,7 +171,7 @@ export const flood: Begin<'flood'> = async (context, action) => {
   const feed = async (): Promise<void> => {
     const start = performance.now()
     while (!ended.aborted) {
-      const due = ((performance.now() - start) / 1_000) * action.perSecond
+      const due = ((performance.now() - start) / 1_000) * perSecond
       for (; sent < due && underWay < underWayMax; sent++) {
         underWay += 1
         void opened
@@ -152,8 +186,8 @@ export const flood: Begin<'flood'> = async (context, action) => {
   }
   const feeding = feed()
   return {
-    nodes: [action.by],
-    text: `${action.perSecond} ${action.what} a second by ${action.by === 'auditor' ? 'an admitted auditor' : `a ${action.by}`}`,
+    nodes: [by],
+    text: `${perSecond} ${what} a second by ${by === 'auditor' ? 'an admitted auditor' : `a ${by}`}`,
     async end() {
       stop.abort()
       await feeding

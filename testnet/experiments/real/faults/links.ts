@@ -54,8 +54,7 @@ export const throttle = onLinks<ActionOf<'throttle'>>(
   ({ kilobytesPerSecond }) => `${kilobytesPerSecond} kB/s`,
 )
 export const loss = onLinks<ActionOf<'loss'>>(
-  // more would be an outage, which has a fault of its own
-  ({ rate }) => ({ lossRate: Math.min(rate, 0.9) }),
+  ({ rate }) => ({ lossRate: rate }),
   ({ rate }) => `${Math.round(rate * 100)} % of the packets lost and sent again`,
 )
 export const halfOpen = onLinks<ActionOf<'halfOpen'>>(
