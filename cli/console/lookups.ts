@@ -11,41 +11,52 @@ import { ownService } from '../shared/http.ts'
 import type { Json } from '../shared/output.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { showToken } from '../token/show.ts'
+import type { Gathered } from './api.ts'
 
 const isUnknown = (error: unknown): boolean => error instanceof MupibError && error.code === 'not_found'
 
 /** How long an auditor may take, in milliseconds. Some answers need all its books. */
 const auditorMs = 15_000
 
-/** Returns what the auditors know, and why some did not tell. Throws if none did: `not_found` only if all say so. */
-async function askAuditors<T>(auditors: readonly PartyHome[], path: string) {
-  const results = await Promise.allSettled(
-    auditors.map(async home => {
-      const { base } = serviceNamed(home.servicesFile, home.name, 'auditor')
-      const answer = await ownService(identityOf(home), base, { limitMs: auditorMs })<T>('GET', path)
-      return { ...answer, auditor: home.name }
-    }),
-  )
-  const answers = results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
-  const errors = results.flatMap(result => (result.status === 'rejected' ? [toMupibError(result.reason)] : []))
-  const failures = errors.filter(error => !isUnknown(error))
-  if (answers.length > 0) return { answers, gaps: failures.map(({ message }) => `an auditor is left out: ${message}`) }
-  const hint = 'start the console with --dir and the folder of an auditor'
-  throw (
-    failures[0] ??
-    errors[0] ??
-    new MupibError('not_found', 'only auditors know this, and no key of one is at hand', { hint })
-  )
+async function askAuditor<T>(home: PartyHome, path: string): Promise<T> {
+  const { base } = serviceNamed(home.servicesFile, home.name, 'auditor')
+  return ownService(identityOf(home), base, { limitMs: auditorMs })<T>('GET', path)
 }
 
-const askAnyAuditor = async <T>(auditors: readonly PartyHome[], path: string): Promise<T> =>
-  (await askAuditors<T>(auditors, path)).answers[0]!
+/** Returns the first answer, with its auditor. Throws `not_found` only if all of them say so, or there is none. */
+const askAny = <T>(auditors: readonly PartyHome[], path: string): Promise<readonly [T, PartyHome]> =>
+  Promise.any(auditors.map(async home => [await askAuditor<T>(home, path), home] as const)).catch(
+    ({ errors }: AggregateError) => {
+      throw errors.find(error => !isUnknown(error)) ?? errors[0] ?? noKeyError()
+    },
+  )
+
+/** Returns the rows that all auditors list in a field, and why some did not. Throws `not_found` if there is none. */
+async function askAll(auditors: readonly PartyHome[], path: string, field: string): Promise<Gathered<Json>> {
+  if (auditors.length === 0) throw noKeyError()
+  const gaps: string[] = []
+  const lists = auditors.map(home =>
+    askAuditor<Record<string, Json[]>>(home, path).then(
+      answer => answer[field]!.map(row => ({ ...row, auditor: home.name })),
+      error => {
+        gaps.push(`${home.name} is left out: ${toMupibError(error).message}`)
+        return []
+      },
+    ),
+  )
+  return { rows: (await Promise.all(lists)).flat(), gaps }
+}
+
+const noKeyError = (): MupibError =>
+  new MupibError('not_found', 'only auditors know this, and no key of one is at hand', {
+    hint: 'start the console with --dir and the folder of an auditor',
+  })
 
 /** The record that decided a payment; undefined while none has. */
-async function recordOf(auditors: readonly PartyHome[], digest: string, serial: string): Promise<string | undefined> {
+async function recordOf(auditor: PartyHome, digest: string, serial: string): Promise<string | undefined> {
   try {
     const path = `/proofs/${encodeURIComponent(serial)}?payload=${digest}`
-    const { record } = await askAnyAuditor<{ record: { leaf: string } }>(auditors, path)
+    const { record } = await askAuditor<{ record: { leaf: string } }>(auditor, path)
     return decodeRecordVerdict(fromHex(record.leaf)).record
   } catch (error) {
     if (isUnknown(error)) return undefined
@@ -68,24 +79,19 @@ export function addLookups(
   api.get<Named>('/tokens/:name', ({ params: { name } }) => showToken(asked, name))
   api.get<Named>('/purchases/:name', async ({ params: { name } }) => {
     const path = `/purchases/${encodeURIComponent(name)}`
-    const purchase = await askAnyAuditor<Json & { serials: string[] }>(auditors, path)
-    return { ...purchase, record: await recordOf(auditors, name, purchase.serials[0]!) }
+    const [purchase, auditor] = await askAny<Json & { serials: string[] }>(auditors, path)
+    return { ...purchase, record: await recordOf(auditor, name, purchase.serials[0]!) }
   })
-  api.get('/users', async () => {
-    const { answers, gaps } = await askAuditors<{ users: Json[] }>(auditors, '/risk')
-    return { rows: answers.flatMap(({ auditor, users }) => users.map(user => ({ ...user, auditor }))), gaps }
-  })
+  api.get('/users', () => askAll(auditors, '/risk', 'users'))
   api.get<Named>('/users/:name', async ({ params: { name } }) => {
     const user = encodeURIComponent(name)
-    const { history, ...trust } = await askAnyAuditor<{ history: Json[] }>(auditors, `/trust/${user}/history`)
-    const risk = await askAnyAuditor<Json>(auditors, `/risk/${user}`).catch(() => undefined)
+    const [{ history, ...trust }] = await askAny<{ history: Json[] }>(auditors, `/trust/${user}/history`)
+    const [risk] = await askAny<Json>(auditors, `/risk/${user}`).catch(() => [])
     return { ...trust, history: history.map(({ proof: _, ...step }) => step), risk }
   })
   api.get<Named>('/vendors/:name', async ({ params }) => {
-    const { answers, gaps } = await askAuditors<{ vendors: { name: string }[] }>(auditors, '/books')
-    const rows = answers.flatMap(({ auditor, vendors }) =>
-      vendors.filter(({ name }) => name === params.name).map(vendor => ({ ...vendor, auditor })),
-    )
+    const { rows: all, gaps } = await askAll(auditors, '/books', 'vendors')
+    const rows = all.filter(({ name }) => name === params.name)
     if (rows.length + gaps.length > 0) return { rows, gaps }
     throw new MupibError('not_found', `no payment for a vendor "${params.name}" was taken`)
   })

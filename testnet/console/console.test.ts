@@ -184,8 +184,23 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
         error: { code: 'not_found' },
       })
     } finally {
+      // or its page would go on asking, and complain
+      await browser.goto(server.url)
       await deceived.close()
       liar.close()
+    }
+  })
+
+  test('shows what became of a token that was paid with, and of one that was returned', async () => {
+    const lines = ['user create bo', 'bank open bo', 'bank deposit bo 1', 'user withdraw --user bo --count 1']
+    for (const line of [...lines, 'user return --user bo --count 1'])
+      expect(await runProgram([...line.split(' '), '--dir', network.files.dir]), line).toMatchObject({ exitCode: 0 })
+    for (const [serial, step] of [
+      ['bank-1-0', 'paid with payment'],
+      ['bank-2-0', 'returned to its bank'],
+    ]) {
+      await browser.goto(`${new URL(server.url).origin}/tokens/${serial}`)
+      await browser.until(`/${step}.*verified in this browser/.test(document.body.innerText.replace(/\\s+/g, ' '))`)
     }
   })
 

@@ -4,7 +4,7 @@
 const place = 'mupib-secret'
 
 /** Any site can link to this page with a wrong one, so it is stored only once the server has accepted it. */
-const given = location.hash.slice(1)
+let given = location.hash.slice(1)
 if (given !== '') history.replaceState(null, '', location.pathname + location.search)
 
 /** A refusal by the server: a stable code, a message, and perhaps a hint. */
@@ -41,5 +41,7 @@ export async function api<T>(path: string, body?: unknown): Promise<T> {
   const answer = await response.json()
   if (!response.ok) throw new Refusal(answer.error)
   if (given !== '') localStorage.setItem(place, given)
+  // another tab may store a newer one
+  given = ''
   return answer as T
 }

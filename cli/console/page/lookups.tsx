@@ -161,9 +161,9 @@ async function consumptionOf(now: Now, serial: string, digest: string) {
   const { verdict, transactions } = decided.record.value
   const place = placeOf(transactions, hasSerial(decided.by.members, parseSerial(serial)))
   if (!place?.isConsumed) throw new MupibError('bad_proof', `a validator names a record that did not consume ${serial}`)
-  const signer = decided.by.members.ofCertificate(verdict.signer)?.name ?? 'a later member'
+  const signer = decided.by.members.ofCertificate(verdict.signer)?.name ?? 'a certificate that is newer than genesis'
   const { payload } = transactions[place.transaction]!
-  return { decided, consumed: { record: digest, by: signer, user: toHex(verdict.user!.key), payload } }
+  return { decided, consumed: { record: digest, by: signer, user: verdict.user && toHex(verdict.user.key), payload } }
 }
 
 export function TokenView({ now, serial }: { now: Now; serial: string }) {
@@ -185,19 +185,21 @@ export function TokenView({ now, serial }: { now: Now; serial: string }) {
         ]
         if (consumed && decided)
           steps.push(
-            [
-              'paid',
-              <>
-                with payment{' '}
-                <a href={`/payments/${consumed.payload}`}>
-                  <Hex of={consumed.payload} />
-                </a>{' '}
-                of user{' '}
-                <a href={`/users/${consumed.user}`}>
-                  <Hex of={consumed.user} />
-                </a>
-              </>,
-            ],
+            consumed.user === undefined
+              ? ['returned', 'to its bank']
+              : [
+                  'paid',
+                  <>
+                    with payment{' '}
+                    <a href={`/payments/${consumed.payload}`}>
+                      <Hex of={consumed.payload} />
+                    </a>{' '}
+                    of user{' '}
+                    <a href={`/users/${consumed.user}`}>
+                      <Hex of={consumed.user} />
+                    </a>
+                  </>,
+                ],
             [
               'decided',
               <>
