@@ -73,6 +73,7 @@ export class Admission {
   readonly #proposable = new Set<SignedRecord>()
   readonly #check = createSignatureCheck()
   #reconsidered = { since: 0, digests: new Set<Digest>() }
+  #emptyBlockAt = Number.NEGATIVE_INFINITY
 
   constructor(ports: AdmissionPorts) {
     this.#ports = ports
@@ -310,6 +311,9 @@ export class Admission {
    */
   tellAfterEmptyBlock(): void {
     const { mempool } = this.#ports
+    // any leader can propose empty blocks
+    if (performance.now() - this.#emptyBlockAt < reconsiderMs) return
+    this.#emptyBlockAt = performance.now()
     const work = mempool.oldestWork(mempool.size).map(digest => mempool.get(digest)!)
     this.#tellNotOwed(new Map(work.map(({ sequence, signed }) => [sequence, signed])))
   }
