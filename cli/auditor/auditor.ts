@@ -228,6 +228,9 @@ async function openOnLedger(context: Context, client: LedgerClient): Promise<Omi
   const { home } = context
   const checks = new CertificateChecks(home.roots, home.members)
   const book = await TrustBook.open(context, client)
+  // it may be admitted later; but if its name is misspelt, the bank that was meant has no limit
+  for (const bank of home.own.bankLimits.keys())
+    if (!home.members.find('bank', bank)) context.log({ kind: 'limit_of_unknown_bank', bank })
   const banks = new BankExposure(home.own.bank, home.own.bankLimits, home.members)
   for await (const { bank, amount } of context.money.bankLosses()) banks.add(bank, amount)
   const outbox = await Outbox.open(context, checks, banks)

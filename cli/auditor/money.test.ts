@@ -670,3 +670,12 @@ describe('over HTTP', () => {
     expect(await ask(operator, 'GET', `/purchases/${digest}`)).toMatchObject({ ...short, serials })
   })
 })
+
+it('logs a limit for a bank that the ledger does not know', async () => {
+  await started()
+  const first = await open({ limits: { banks: { bank: '5', bnak: '5' } } })
+  await first.close()
+  const log = vi.fn()
+  opened.push(await Auditor.open({ home: first.home, log }))
+  expect(log.mock.calls.flat().filter(({ bank }) => bank)).toEqual([{ kind: 'limit_of_unknown_bank', bank: 'bnak' }])
+})
