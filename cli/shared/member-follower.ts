@@ -60,7 +60,7 @@ export class MemberFollower {
     })
   }
 
-  /** Returns whether the owner is a member whose certificate the ledger lacks. One that is none fails to start anyway. */
+  /** Returns whether the owner is a member whose certificate the ledger lacks. Validators let nobody in who is none. */
   #awaitsCertificate(): boolean {
     const { role, name, fingerprint } = this.#owner.home
     const certificates = this.#book.members.find(role, name)?.certificates

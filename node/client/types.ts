@@ -47,7 +47,7 @@ export interface LedgerClient {
   submit(record: SignedRecord): Promise<VerifiedAnswer>
   /**
    * The verified answer to a record if the ledger has decided it; undefined if f+1 validators do not know it as
-   * decided, and no other shows it within two seconds.
+   * decided, and no other shows it within two seconds after them.
    */
   lookUp(digest: Digest): Promise<VerifiedAnswer | undefined>
   /**
