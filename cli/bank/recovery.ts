@@ -4,7 +4,7 @@ import type { LedgerClient } from '../../node/client/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
 import type { Publication, Return, SignedRecord } from '../../proto/records.ts'
-import { lostRecord } from '../shared/decided-records.ts'
+import { lostRecords } from '../shared/decided-records.ts'
 import type { KeptAnswer } from '../shared/own-record-store.ts'
 import type { Head } from '../shared/sequence.ts'
 import { lostIssueEvent } from './accounts.ts'
@@ -20,20 +20,15 @@ interface LostRecord<T extends Publication | Return> {
 }
 
 /** Goes back from the newest record of a kind to the first one that the store has. */
-async function lostRecords<T extends Publication | Return>(
+async function missingRecords<T extends Publication | Return>(
   { records }: Context,
   client: LedgerClient,
   kind: T['kind'],
   newest: Head,
 ): Promise<LostRecord<T>[]> {
   const lost: LostRecord<T>[] = []
-  let { number, digest } = newest
-  while (number > 0 && !records.record(kind, number)) {
-    const { signed, decided: kept } = await lostRecord<T>(client, digest, `${kind} ${number}`)
-    lost.push({ signed, kept })
-    number -= 1
-    digest = signed.record.previous
-  }
+  for await (const { signed, decided } of lostRecords<T>(client, kind, newest, number => !records.record(kind, number)))
+    lost.push({ signed, kept: decided })
   return lost.reverse()
 }
 
@@ -47,9 +42,9 @@ export async function recoverIssued(
   returns: Returns,
   heads: Readonly<Record<BankSequence, Head>>,
 ): Promise<void> {
-  const publications = await lostRecords<Publication>(context, client, 'publication', heads.publication)
+  const publications = await missingRecords<Publication>(context, client, 'publication', heads.publication)
   for (const lost of publications) await takeUpPublication(context, lost)
-  const given = await lostRecords<Return>(context, client, 'return', heads.return)
+  const given = await missingRecords<Return>(context, client, 'return', heads.return)
   for (const { signed, kept } of given) await returns.takeUp(signed, kept)
   await claimLostTokens(context)
   if (publications.length + given.length > 0)

@@ -6,6 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { decodeRecord, type LedgerRecord, type SignedRecord } from '../../proto/records.ts'
 import { unlessAborted } from './interrupt.ts'
+import type { Head } from './sequence.ts'
 
 /** Records fetched at once. */
 const fetchedAtOnce = 64
@@ -51,4 +52,18 @@ export async function lostRecord<T extends LedgerRecord>(
   const [bytes, decided] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
   if (!bytes || !decided) throw new MupibError('unreachable', `no validator has ${what}`)
   return { signed: decodeRecord(bytes) as SignedRecord<T>, decided }
+}
+
+/** Yields own records from the last of a sequence backwards, for as long as their numbers are wanted. Throws like `lostRecord`. */
+export async function* lostRecords<T extends LedgerRecord>(
+  client: LedgerClient,
+  kind: T['kind'],
+  head: Head,
+  isWanted: (number: number) => boolean,
+): AsyncGenerator<Awaited<ReturnType<typeof lostRecord<T>>>> {
+  for (let { number, digest } = head; number > 0 && isWanted(number); number--) {
+    const lost = await lostRecord<T>(client, digest, `${kind} ${number}`)
+    yield lost
+    digest = lost.signed.record.previous
+  }
 }

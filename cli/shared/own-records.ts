@@ -8,7 +8,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { LedgerRecord, SignedRecord } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
-import { lostRecord } from './decided-records.ts'
+import { lostRecords } from './decided-records.ts'
 import type { KeptAnswer, OwnRecordStore, SequenceKind } from './own-record-store.ts'
 import type { PartyLog } from './party-log.ts'
 import {
@@ -88,11 +88,9 @@ export class OwnRecords<K extends SequenceKind> {
     if (head.number <= decided.number || open.some(({ digest }) => digest === head.digest)) return
     // That a record is not decided has no proof, but the head proves all that it descends from.
     const onLedger = new Map<Digest, VerifiedAnswer>()
-    for (let { number, digest } = head; open.length > 0 && number > decided.number; number--) {
-      const lost = await lostRecord(this.#parts.client, digest, `${kind} ${number}`)
-      if (number <= decided.number + open.length) onLedger.set(digest, lost.decided)
-      digest = lost.signed.record.previous
-    }
+    const isWanted = (number: number): boolean => open.length > 0 && number > decided.number
+    for await (const { signed, decided: answer } of lostRecords(this.#parts.client, kind, head, isWanted))
+      if (signed.record.number <= decided.number + open.length) onLedger.set(signed.digest, answer)
     for (const { number, digest } of open) {
       const found = onLedger.get(digest)
       if (!found) break
