@@ -8,7 +8,6 @@ import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
@@ -256,6 +255,3 @@ async function openOnLedger(context: Context, client: LedgerClient): Promise<Omi
     channels,
   }
 }
-
-/** Decodes the verdicts in a block's answer. */
-export const transactionsOf = ({ answer }: KeptBlockAnswer) => answer.transactionLeaves.map(decodeTransactionVerdict)

@@ -15,7 +15,6 @@ import {
 } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import { groupDigest, verifyPayload, verifyToken } from '../../proto/token.ts'
-import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import {
   type HolderPayment,
@@ -35,6 +34,7 @@ import type { KeptPayment, PaymentMark, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
 import { timeRefusal } from './rules.ts'
 import type { Settling } from './settling.ts'
+import { transactionsOf } from './store.ts'
 
 /** How long a long poll waits for the verdict, in milliseconds. */
 export const waitMsMax = 30_000
@@ -294,7 +294,8 @@ export class Intake {
     const { block = 0 } = this.#parts.authorizations.known(digest)?.statement ?? {}
     const { groups = [], transactions = [] } = store.block(user, block)?.record.record ?? {}
     // not by its signature, which a thief of the key can copy to any other
-    const verdicts = store.blockAnswer(user, block)?.answer.transactionLeaves.map(decodeTransactionVerdict) ?? []
+    const kept = store.blockAnswer(user, block)
+    const verdicts = kept ? transactionsOf(kept) : []
     const payment = transactions[verdicts.findIndex(({ payload }) => payload === digest)]
     return (
       payment && {

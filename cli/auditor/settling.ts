@@ -5,12 +5,7 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { decodeHeader } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type SignedStatement, signStatement, type Transfer } from '../../proto/statements.ts'
-import {
-  decodeRecordVerdict,
-  decodeTransactionVerdict,
-  type TokenVerdict,
-  type TransactionVerdict,
-} from '../../proto/verdict.ts'
+import { decodeRecordVerdict, type TokenVerdict, type TransactionVerdict } from '../../proto/verdict.ts'
 import { partsOf } from '../shared/parts.ts'
 import type { Change, Context } from './context.ts'
 import { type BankExposure, isBanksFault, type Worth } from './exposure.ts'
@@ -18,7 +13,7 @@ import type { MoneyStore, OpenRedemption, Settlement, VendorShare } from './mone
 import { blockRisk } from './risk.ts'
 import type { OpenPayment } from './rules.ts'
 import { blockBooks, type DecidedPayment, emptyTotals, settlePayment, type VendorTotals } from './settlement.ts'
-import type { TakenPayment } from './store.ts'
+import { type TakenPayment, transactionsOf } from './store.ts'
 
 /** Accepts orders for banks once they are on disk. */
 export interface Sender {
@@ -177,9 +172,9 @@ export class Settling {
     const operations = [money.putStaleBooks(user, number, false)]
     const kept = store.blockAnswer(user, number)
     if (!kept) return { operations }
-    const { header, recordLeaf, transactionLeaves } = kept.answer
+    const { header, recordLeaf } = kept.answer
     const { record } = decodeRecordVerdict(recordLeaf)
-    const transactions = transactionLeaves.map(decodeTransactionVerdict)
+    const transactions = transactionsOf(kept)
     const { height } = decodeHeader(header)
     return { operations: [...operations, this.#putBooks({ user, number, record, height, transactions })] }
   }

@@ -5,6 +5,7 @@ import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type SignedRecord, type TokenBlock, type TrustTerms } from '../../proto/records.ts'
+import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
 import { drop, listRows, put } from '../shared/rows.ts'
@@ -244,3 +245,6 @@ export class AuditorStore {
     return listRows(this.database, range, key => ({ user: toHex(key.subarray(41, 73)), number: numberOfKey(key) }))
   }
 }
+
+/** Decodes the verdicts in a block's answer. */
+export const transactionsOf = ({ answer }: KeptBlockAnswer) => answer.transactionLeaves.map(decodeTransactionVerdict)

@@ -5,7 +5,8 @@ import { createProof, proofToJson } from '../../proto/proof.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { banksOf, type Place, placeOf } from '../shared/serial.ts'
-import { type Auditor, transactionsOf } from './auditor.ts'
+import type { Auditor } from './auditor.ts'
+import { transactionsOf } from './store.ts'
 
 /** Creates the proof of a token from its serial. Throws `not_found`, `usage`. */
 export async function tokenProof(auditor: Auditor, serial: string, payload: string | undefined): Promise<unknown> {

@@ -8,8 +8,9 @@ import { parseSerial } from '../../proto/serial.ts'
 import { FieldReader } from '../shared/config.ts'
 import { banksOf } from '../shared/serial.ts'
 import { bodyLimits, callerOf } from '../shared/server.ts'
-import { type Auditor, transactionsOf } from './auditor.ts'
+import type { Auditor } from './auditor.ts'
 import type { Context } from './context.ts'
+import { transactionsOf } from './store.ts'
 
 type TokenKnown = 'unknown' | 'unsure' | 'queued' | 'consumed'
 
