@@ -1,9 +1,10 @@
 // Checks the auditor's own books: verifies every stored verdict again and recomputes every sum. Also lists what has
 // to be compared with the books of banks and vendors.
 import { validatorKeys } from '../../proto/genesis.ts'
+import type { Digest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import type { Auditor } from './auditor.ts'
-import type { OpenRedemption } from './money-store.ts'
+import type { BlockOf, OpenRedemption } from './money-store.ts'
 
 /** One thing that must hold; amounts in minor units. */
 export interface Check {
@@ -54,27 +55,60 @@ export function checkOf(
   return { check, holds, expected: String(expected), found: String(found), faults: faults.slice(0, faultsMax) }
 }
 
-/** Compares the auditor's books with its verdicts and settlements. */
-export async function auditBooks(auditor: Auditor): Promise<Audit> {
-  const { checks, redemptions } = await auditBlocks(auditor)
-  const { check, settlements } = await auditSettlements(auditor)
+/** Where a page of an audit begins: after a block, after a payment, or at the vendors' dues, which come last. */
+export type AuditPosition =
+  | { readonly of: 'blocks'; readonly after?: BlockOf }
+  | { readonly of: 'settlements'; readonly after?: Digest }
+  | { readonly of: 'dues' }
+
+/** Its checks cover only its own rows. */
+export interface AuditPage extends Partial<Pick<Audit, 'settlements' | 'redemptions'>> {
+  readonly checks: readonly Check[]
+  readonly next?: AuditPosition
+}
+
+/** Blocks or payments in a page: about 3 MB, and seconds of work for blocks. */
+const auditRowsMax = 10_000
+
+/** Audits a part of the books, so that the service neither holds all rows nor makes its caller wait for all. */
+export function auditPage(auditor: Auditor, at: AuditPosition, rowsMax = auditRowsMax): Promise<AuditPage> {
+  if (at.of === 'blocks') return auditBlocks(auditor, at.after, rowsMax)
+  return at.of === 'settlements' ? auditSettlements(auditor, at.after, rowsMax) : auditDues(auditor)
+}
+
+/** Compares an auditor's books with its verdicts and settlements, page by page. */
+export async function wholeAudit(name: string, pageAt: (at: AuditPosition) => Promise<AuditPage>): Promise<Audit> {
+  const pages = [await pageAt({ of: 'blocks' })]
+  for (let at = pages[0]!.next; at; at = pages.at(-1)!.next) pages.push(await pageAt(at))
+  const checks = new Map<string, Check>()
+  for (const part of pages.flatMap(page => page.checks)) {
+    const earlier = checks.get(part.check)
+    checks.set(part.check, earlier ? joined(earlier, part) : part)
+  }
   return {
-    auditor: { name: auditor.home.name },
-    checks: [...checks, check],
-    settlements,
-    redemptions,
+    auditor: { name },
+    checks: [...checks.values()],
+    settlements: pages.flatMap(page => page.settlements ?? []),
+    redemptions: pages.flatMap(page => page.redemptions ?? []),
   }
 }
 
-async function auditBlocks(auditor: Auditor): Promise<{ checks: Check[]; redemptions: RedeemedRow[] }> {
+function joined(one: Check, other: Check): Check {
+  const sum = (of: 'expected' | 'found'): bigint => BigInt(one[of]) + BigInt(other[of])
+  const check = checkOf(one.check, sum('expected'), sum('found'), [...one.faults, ...other.faults])
+  // differences of two pages must not make up for each other
+  return { ...check, holds: one.holds && other.holds }
+}
+
+async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax: number): Promise<AuditPage> {
   const { money } = auditor.context
   const keys = validatorKeys(auditor.home.genesis)
   const unproved: string[] = []
   const unbalanced: string[] = []
   const redemptions: RedeemedRow[] = []
   const sums = { blocks: 0, proved: 0, settled: 0n, accounted: 0n, consumed: 0n, received: 0n }
-  const blocks: { user: string; number: number; record: string }[] = []
-  for await (const { user, number, books } of auditor.blockBooks()) {
+  const blocks: (BlockOf & { record: string })[] = []
+  for await (const { user, number, books } of auditor.blockBooks(undefined, after)) {
     blocks.push({ user, number, record: books.record })
     const label = `block ${number} of ${user}`
     sums.blocks += 1
@@ -88,6 +122,7 @@ async function auditBlocks(auditor: Auditor): Promise<{ checks: Check[]; redempt
     sums.settled += books.paid + books.margin
     sums.accounted += books.received + books.covered
     if (books.paid + books.margin !== books.received + books.covered) unbalanced.push(label)
+    if (blocks.length === rowsMax) break
   }
   // A block is decided, then its redemption is open, and then it is paid. Read in this order, none slips through.
   const open = new Map<string, OpenRedemption[]>()
@@ -104,6 +139,7 @@ async function auditBlocks(auditor: Auditor): Promise<{ checks: Check[]; redempt
     for (const { bank, amount } of due) redemptions.push({ record, bank, amount: amount.toString(), state: 'open' })
   }
   const owed = redemptions.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
+  const last = blocks[rowsMax - 1]
   return {
     checks: [
       checkOf('every kept verdict is certified by the validators of genesis', sums.blocks, sums.proved, unproved),
@@ -112,6 +148,7 @@ async function auditBlocks(auditor: Auditor): Promise<{ checks: Check[]; redempt
       checkOf('banks have paid or owe what was received', sums.received, owed, []),
     ],
     redemptions,
+    next: last ? { of: 'blocks', after: { user: last.user, number: last.number } } : { of: 'settlements' },
   }
 }
 
@@ -136,35 +173,50 @@ function consumedOf(auditor: Auditor, user: string, number: number, keys: readon
   }
 }
 
-async function auditSettlements(auditor: Auditor): Promise<{ check: Check; settlements: SettledRow[] }> {
+async function auditSettlements(auditor: Auditor, after: Digest | undefined, rowsMax: number): Promise<AuditPage> {
   const { money, store } = auditor.context
   const faults: string[] = []
-  const paid = new Map<string, bigint>()
-  const due = new Map<string, bigint>()
-  const settlements: SettledRow[] = []
-  for await (const { payload, vendor, vendorName, worth, due: part, transfer } of money.settlements()) {
-    const amount = transfer?.statement.amount ?? 0n
-    paid.set(vendor, (paid.get(vendor) ?? 0n) + amount)
-    due.set(vendor, (due.get(vendor) ?? 0n) + part)
+  const rows: SettledRow[] = []
+  let sound = 0
+  for await (const { payload, vendor, vendorName, worth, transfer } of money.settlements(after)) {
     if (store.payments.authorization(payload)?.statement.answer !== 'approved')
       faults.push(`payment ${payload} is not delivered`)
-    if (vendorName !== '' && !store.payments.presented(payload)) faults.push(`payment ${payload} is not kept`)
-    settlements.push({
+    else if (vendorName !== '' && !store.payments.presented(payload)) faults.push(`payment ${payload} is not kept`)
+    else sound += 1
+    rows.push({
       payload,
       vendor,
       vendorName,
       worth: worth.toString(),
-      transfer: amount.toString(),
+      transfer: (transfer?.statement.amount ?? 0n).toString(),
       bank: transfer?.statement.bank,
       state: transfer ? 'paid' : 'none',
     })
+    if (rows.length === rowsMax) break
   }
   // read last, or a transfer that was ordered meanwhile would count as paid
   const open = new Set((await money.openTransfers()).values())
-  const sum = (of: ReadonlyMap<string, bigint>): bigint => [...of.values()].reduce((all, each) => all + each, 0n)
-  const whole = new Map([...due].map(([vendor, amount]) => [vendor, amount / 10_000n]))
-  for (const [vendor, amount] of whole)
-    if (paid.get(vendor) !== amount) faults.push(`vendor ${vendor} is paid ${paid.get(vendor)}, due is ${amount}`)
-  const check = checkOf('each vendor is paid the whole units of its due', sum(whole), sum(paid), faults)
-  return { check, settlements: settlements.map(row => (open.has(row.payload) ? { ...row, state: 'open' } : row)) }
+  return {
+    checks: [checkOf('every settled payment was approved, and is kept', rows.length, sound, faults)],
+    settlements: rows.map(row => (open.has(row.payload) ? { ...row, state: 'open' } : row)),
+    next: rows.length === rowsMax ? { of: 'settlements', after: rows.at(-1)!.payload } : { of: 'dues' },
+  }
+}
+
+/** Reads all settlements at once: what one leaves of a unit is paid with the next, and pages would miss some new ones. */
+async function auditDues(auditor: Auditor): Promise<AuditPage> {
+  const vendors = new Map<string, { due: bigint; paid: bigint }>()
+  for await (const { vendor, due, transfer } of auditor.context.money.settlements()) {
+    const sums = vendors.get(vendor) ?? { due: 0n, paid: 0n }
+    vendors.set(vendor, { due: sums.due + due, paid: sums.paid + (transfer?.statement.amount ?? 0n) })
+  }
+  const faults: string[] = []
+  const all = { due: 0n, paid: 0n }
+  for (const [vendor, { due, paid }] of vendors) {
+    const whole = due / 10_000n
+    if (paid !== whole) faults.push(`vendor ${vendor} is paid ${paid}, due is ${whole}`)
+    all.due += whole
+    all.paid += paid
+  }
+  return { checks: [checkOf('each vendor is paid the whole units of its due', all.due, all.paid, faults)] }
 }

@@ -142,8 +142,8 @@ export class Auditor {
   }
 
   /** Yields the books of one user's blocks, or of all. */
-  blockBooks(user?: string): ReturnType<Settling['blockBooks']> {
-    return this.#parts.settling.blockBooks(user)
+  blockBooks(...which: Parameters<Settling['blockBooks']>): ReturnType<Settling['blockBooks']> {
+    return this.#parts.settling.blockBooks(...which)
   }
 
   status(): Record<string, unknown> {

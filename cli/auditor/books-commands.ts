@@ -69,8 +69,8 @@ export function addBooks(auditor: Command): void {
         await withAuditor(output, async operations => output.result(await operations.books(), booksText))
         return
       }
-      const { reconcile } = await import('./reconcile.ts')
-      const reconciled = await reconcile(output, () => withAuditor(output, operations => operations.audit()))
+      const { auditIn, reconcile } = await import('./reconcile.ts')
+      const reconciled = await reconcile(output, () => auditIn(output))
       output.result(reconciled, reconciledText)
       if (reconciled.holds) return
       const { unchecked } = reconciled

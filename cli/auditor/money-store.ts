@@ -9,8 +9,14 @@ import { statementToJson } from '../../proto/statements.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { toJson } from '../shared/output.ts'
 import { decodeJson, drop, listRows, numberAt, put, putNumber } from '../shared/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
+import { actorKey, actorPrefixes, actorRange, numberOfKey, rangeAfter } from '../shared/store-keys.ts'
 import type { VendorTotals } from './settlement.ts'
+
+/** One of a user's blocks. */
+export interface BlockOf {
+  readonly user: string
+  readonly number: number
+}
 
 /** What a vendor is paid for a payment. Amounts in minor units, keys in hex. */
 export interface Settlement {
@@ -110,8 +116,10 @@ export class MoneyStore {
     return put(actorKey(actorPrefixes.settlement, payload), encode(content))
   }
 
-  async *settlements(): AsyncGenerator<Settlement> {
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.settlement)))
+  /** Yields the settlements as they are now, in order of their payloads: all, or those after one. */
+  async *settlements(after?: Digest): AsyncGenerator<Settlement> {
+    const range = actorRange(actorPrefixes.settlement)
+    for await (const [key, row] of this.#database.iterate(after === undefined ? range : rangeAfter(range, after)))
       yield this.#readSettlement(toHex(key.subarray(1)), row)
   }
 
@@ -235,15 +243,15 @@ export class MoneyStore {
   }
 
   /** Returns the blocks whose books have to be made again. */
-  staleBooks(): Promise<{ user: string; number: number }[]> {
+  staleBooks(): Promise<BlockOf[]> {
     const range = actorRange(actorPrefixes.staleBooks)
     return listRows(this.#database, range, key => ({ user: toHex(key.subarray(1, 33)), number: numberOfKey(key) }))
   }
 
   /** Yields the books of one user or of all, in order of their keys, with each user's blocks in order. */
-  async *blockBooks(user?: string): AsyncGenerator<{ user: string; number: number; books: KeptBlockBooks }> {
+  async *blockBooks(user?: string, after?: BlockOf): AsyncGenerator<BlockOf & { books: KeptBlockBooks }> {
     const range = actorRange(actorPrefixes.blockBooks, ...(user === undefined ? [] : [user]))
-    for await (const [key, row] of this.#database.iterate(range))
+    for await (const [key, row] of this.#database.iterate(after ? rangeAfter(range, after.user, after.number) : range))
       yield { user: toHex(key.subarray(1, 33)), number: numberOfKey(key), books: readBooks(decodeJson(row)) }
   }
 }

@@ -13,6 +13,7 @@ import { ownService } from '../shared/http.ts'
 import { certificateBytes } from '../shared/identity.ts'
 import { type Json, type Output, plain } from '../shared/output.ts'
 import { checkDigest, userPaymentFromJson } from '../shared/payment.ts'
+import type { AuditPosition } from './audit.ts'
 import type { Auditor } from './auditor.ts'
 import type { SignedAuthorization } from './authorizations.ts'
 import type { AuditorHome } from './context.ts'
@@ -60,7 +61,7 @@ export function presentedOf(auditor: Auditor, body: unknown): Presented {
 
 /** Creates the operations on an auditor that runs in this process. */
 export async function auditorOperations(auditor: Auditor) {
-  const [reports, { newestPurchases, purchaseOf }, { tokenProof }, { auditBooks }] = await Promise.all([
+  const [reports, { newestPurchases, purchaseOf }, { tokenProof }, { auditPage }] = await Promise.all([
     import('./reports.ts'),
     import('./purchases.ts'),
     import('./token-proof.ts'),
@@ -106,7 +107,7 @@ export async function auditorOperations(auditor: Auditor) {
       plain({ users: await reports.riskJson(auditor), banks: reports.bankRiskJson(auditor) }),
     riskOf: async (user: string) => plain(await reports.userRiskJson(auditor, people.keyOf(user))),
     books: async () => plain(await reports.booksJson(auditor)),
-    audit: () => auditBooks(auditor),
+    audit: (at: AuditPosition) => auditPage(auditor, at),
     /** Returns a payment as stored, for a dispute. */
     payload: async (digest: string) => presentedMaterial(intake.kept(checkDigest(digest))),
     proof: (serial: string, payload?: string) => tokenProof(auditor, serial, payload),
@@ -133,7 +134,7 @@ function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
     risk: () => call('GET', '/risk'),
     riskOf: user => call('GET', `/risk/${encodeURIComponent(user)}`),
     books: () => call('GET', '/books'),
-    audit: () => call('GET', '/audit'),
+    audit: at => call('POST', '/audit', at),
     payload: digest => call('GET', `/payloads/${checkDigest(digest)}`),
     proof: (serial, payload) => call('GET', `/proofs/${encodeURIComponent(serial)}${query('payload', payload)}`),
     status: () => call('GET', '/status'),

@@ -6,14 +6,17 @@ import { createAmount } from '../../proto/money.ts'
 import type { Membership } from '../../proto/records.ts'
 import { statementRowsMax } from '../bank/json.ts'
 import { withBank } from '../bank/lazy.ts'
+import { identityOf } from '../shared/actor-home.ts'
+import { ownService } from '../shared/http.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { serviceNamed } from '../shared/services.ts'
+import { auditBooks } from '../testing/audit.ts'
 import { identify, openAccount } from '../testing/bank.ts'
 import { userKey } from '../testing/homes.ts'
 import { run as runHere } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
-import { type Audit, auditBooks } from './audit.ts'
+import { type Audit, checkOf, wholeAudit } from './audit.ts'
 import { statementRows } from './others-books.ts'
 import { reconcile } from './reconcile.ts'
 
@@ -51,6 +54,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   expect(await world.bank.statement(account)).toHaveLength(statementRowsMax)
   expect(rows.filter(({ kind }) => kind !== 'deposit')).toHaveLength(3)
   const audit = await auditBooks(auditor)
+  for (const rowsMax of [1, 100]) expect(await auditBooks(auditor, rowsMax)).toEqual(audit)
   const compare = (ours: Audit) => reconcile(output, async () => ours)
   const good = await compare(audit)
   expect(good.checks.filter(({ holds }) => !holds)).toEqual([])
@@ -61,6 +65,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   // payments after the first audit are no difference
   const later = vi.fn(async () => audit).mockResolvedValueOnce({ ...audit, settlements: [], redemptions: [] })
   expect(await reconcile(output, later)).toMatchObject({ holds: true })
+  const operator = identityOf(auditor.home)
   // an auditor that continues with a new key has the same account
   const { certificate, key } = await identify(world.net, 'auditor', 'auditor', userKey('the later auditor'))
   const admission = { kind: 'membership', action: 'admit', name: 'auditor', role: 'auditor', tokenValue: 0n } as const
@@ -142,6 +147,14 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   // and the command tells a difference from what it could not check
   run('auditor', world.urlOf('auditor'))
   const command = () => runHere('auditor', 'books', '--reconcile', '--no-json', '--dir', dir)
+  const call = ownService(operator, world.urlOf('auditor'))
+  for (const [at, rows] of [
+    [{ of: 'settlements', after: first!.payload }, { settlements: rest }],
+    [{ of: 'blocks', after: { user, number: 0 } }, { redemptions: audit.redemptions }],
+    [{ of: 'blocks', after: { user, number: 1 } }, { redemptions: [] }],
+  ])
+    expect(await call('POST', '/audit', at)).toMatchObject(rows!)
+  await expect(call('POST', '/audit', { of: 'all' })).rejects.toMatchObject({ code: 'bad_input' })
   fs.writeFileSync(path.join(dir, 'vendors', 'kiosk', 'config.json'), '{}')
   expect(await command()).toMatchObject({
     exitCode: 3,
@@ -152,6 +165,15 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     exitCode: 1,
     output: expect.stringMatching(/^DOES NOT HOLD +every kept verdict/m),
   })
+})
+
+it('differences in two pages of an audit do not make up for each other', async () => {
+  const { checks } = await wholeAudit('auditor', async ({ of }) =>
+    of === 'blocks'
+      ? { checks: [checkOf('sum', 1, 2, [])], next: { of: 'settlements' } }
+      : { checks: [checkOf('sum', 2, 1, [])] },
+  )
+  expect(checks).toMatchObject([{ expected: '3', found: '3', holds: false }])
 })
 
 it('a statement that never ends is refused', async () => {

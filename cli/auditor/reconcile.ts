@@ -1,7 +1,9 @@
 // Compares the auditor's books with those of its banks, and of vendors whose stores are at hand: what one says it
 // paid, another must have received.
 import type { Output } from '../shared/output.ts'
-import { type Audit, type Check, checkOf } from './audit.ts'
+import { type Audit, type Check, checkOf, wholeAudit } from './audit.ts'
+import { openAuditorHome } from './home.ts'
+import { withAuditor } from './lazy.ts'
 import { type BankBooks, type OthersBooks, othersBooks, type SaleRow } from './others-books.ts'
 
 export interface Reconciled {
@@ -86,6 +88,20 @@ function vendorCheck(audit: Audit, vendor: string, sales: readonly SaleRow[]): {
 
 const digestsIn = ({ settlements, redemptions }: Audit): Set<string> =>
   new Set([...settlements.map(({ payload }) => payload), ...redemptions.map(({ record }) => record)])
+
+/** Audits the books of the auditor in a directory. */
+export function auditIn(output: Output): Promise<Audit> {
+  const counts = { blocks: 0, payments: 0 }
+  return withAuditor(output, operations =>
+    wholeAudit(openAuditorHome(output.dir).name, async at => {
+      const page = await operations.audit(at)
+      counts.blocks += at.of === 'blocks' ? Number(page.checks[0]!.expected) : 0
+      counts.payments += page.settlements?.length ?? 0
+      if (page.next?.of === at.of) output.progress(`checked ${counts.blocks} blocks and ${counts.payments} payments`)
+      return page
+    }),
+  )
+}
 
 /**
  * Compares an audit with the books of banks and vendors. These are read later, while payments go on. So if they differ,

@@ -13,6 +13,7 @@ import { checkDigest, presentedFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
 import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../shared/server.ts'
 import { answerEach, workOfEach } from '../shared/together.ts'
+import type { AuditPosition } from './audit.ts'
 import type { Auditor } from './auditor.ts'
 import { presentedMaterial } from './findings.ts'
 import { type AuditorOperations, isOwnKey, presentedOf, toldJson } from './operations.ts'
@@ -130,7 +131,7 @@ function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperation
   server.get('/risk', operatorScan, () => operations.risk())
   server.get<ByUser>('/risk/:user', request => operations.riskOf(request.params.user))
   server.get('/books', operatorScan, () => operations.books())
-  server.get('/audit', operatorScan, () => operations.audit())
+  server.post('/audit', operatorScan, request => operations.audit(auditPositionOf(request.body)))
   server.get<{ Params: { serial: string }; Querystring: { payload?: string } }>('/proofs/:serial', request =>
     operations.proof(request.params.serial, request.query.payload),
   )
@@ -140,4 +141,15 @@ function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperation
     fields.end()
     return operations.flush(user)
   })
+}
+
+/** Reads the body of `POST /audit`. Throws `bad_input`. */
+function auditPositionOf(body: unknown): AuditPosition {
+  const fields = new FieldReader(body, 'audit', 'bad_input')
+  const of = fields.raw('of')
+  if (of !== 'blocks' && of !== 'settlements' && of !== 'dues') return fields.fail('of', 'blocks, settlements or dues')
+  if (of === 'dues' || !fields.has('after')) return { of }
+  if (of === 'settlements') return { of, after: fields.hex('after', 32) }
+  const after = fields.object('after')
+  return { of, after: { user: after.hex('user', 32), number: after.integer('number', 0, Number.MAX_SAFE_INTEGER) } }
 }

@@ -160,11 +160,11 @@ export class Settling {
    * Yields the books of one user's blocks or of all. Those with restored payments are made again first, and not with each
    * payment, which would take minutes for a large block.
    */
-  async *blockBooks(user?: string): ReturnType<MoneyStore['blockBooks']> {
+  async *blockBooks(...which: Parameters<MoneyStore['blockBooks']>): ReturnType<MoneyStore['blockBooks']> {
     const { money } = this.#context
     for (const part of partsOf(await money.staleBooks(), bookedAtOnce))
       await this.#context.write(part.map(stale => this.#bookAgain(stale.user, stale.number)))
-    yield* money.blockBooks(user)
+    yield* money.blockBooks(...which)
   }
 
   #bookAgain(user: string, number: number): Change {

@@ -127,6 +127,12 @@ export function actorRange(prefix: Prefix, ...parts: readonly Part[]): KeyRange 
   return { gte, lt: Uint8Array.of(0xff) }
 }
 
+/** Returns the part of a range that follows the key with these parts. */
+export const rangeAfter = ({ gte, lt }: KeyRange, ...parts: readonly Part[]): KeyRange => ({
+  gte: Uint8Array.of(...actorKey(gte[0] as Prefix, ...parts), 0),
+  lt,
+})
+
 /** Returns the number in the last eight bytes of a key. */
 export const numberOfKey = (key: Uint8Array): number =>
   Number(Buffer.from(key.buffer, key.byteOffset, key.byteLength).readBigUInt64BE(key.length - 8))
