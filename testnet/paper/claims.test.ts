@@ -22,6 +22,12 @@ const samples = samplesOf({ high: [9, 8, 7, 4], low: [8, 5, 3, 2], flat: [5, 5, 
 const other = samplesOf({ high: [10, 9, 8, 5] })
 const outcomeOf = (claim: Claim, of = samples): string => judge(claim, of, () => other).outcome
 
+test('a size does not fall where a value changes its sign and grows', () => {
+  const risks = samplesOf({ negative: [-90, -60, -30], crossing: [-90, -30, 60] })
+  const falls = (name: string) => outcomeOf({ text: '', kind: 'falls', isOfSize: true, series: [name] }, risks)
+  expect(['negative', 'crossing'].map(falls)).toEqual(['holds', 'does not hold'])
+})
+
 describe('a claim', () => {
   test.each<[Claim, string]>([
     [{ text: '', kind: 'falls', series: ['high', 'low'] }, 'holds'],

@@ -9,7 +9,11 @@ export interface Samples {
 }
 
 /** A statement about a figure. Series and places are named as the figure has them; without `series`, all of them. */
-export type Claim = { readonly text: string } & (
+export type Claim = {
+  readonly text: string
+  /** It is about how far the means are from 0, whatever their signs. */
+  readonly isOfSize?: boolean
+} & (
   | { readonly kind: 'falls' | 'rises'; readonly series?: readonly string[]; readonly margin?: number }
   /** At every place, or at those from one on. */
   | { readonly kind: 'above'; readonly higher: string; readonly lower: string; readonly from?: number }
@@ -67,7 +71,7 @@ const familyError = 0.05
 
 /** Judges a claim; `figureOf` gives the values of another figure. */
 export function judge(claim: Claim, samples: FigureSamples, figureOf: (figure: number) => FigureSamples): JudgedClaim {
-  const comparisons = comparisonsOf(claim, samples, figureOf)
+  const comparisons = comparisonsOf(claim, claim.isOfSize ? sizesOf(samples) : samples, figureOf)
   const confidence = 1 - familyError / comparisons.length
   const results = comparisons.map(({ where, differences, margin }) => {
     const { mean, low, high } = estimate(differences, confidence)
@@ -89,6 +93,11 @@ export function judge(claim: Claim, samples: FigureSamples, figureOf: (figure: n
 
 const subtract = (a: readonly number[], b: readonly number[]): number[] => a.map((value, at) => value - b[at]!)
 const negate = (values: readonly number[]): number[] => values.map(value => -value)
+
+const sizesOf = ({ xs, series }: FigureSamples): FigureSamples => ({
+  xs,
+  series: series.map(({ name, values }) => ({ name, values: values.map(at => (meanOf(at) < 0 ? negate(at) : at)) })),
+})
 
 function seriesNamed({ series }: FigureSamples, names?: readonly string[]): Samples[] {
   const chosen = names === undefined ? [...series] : series.filter(({ name }) => names.includes(name))

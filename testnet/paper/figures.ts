@@ -67,13 +67,13 @@ const inPanels = (
 const namesIn = (series: readonly FigureSeries[], panel: string): string[] =>
   series.filter(one => one.panel === panel).map(({ name }) => name)
 
+const neighbours = [
+  ['optimistic', 'neutral'],
+  ['neutral', 'pessimistic'],
+] as const
+
 const order = (suffix = '', where = '', from?: number): Claim[] =>
-  (
-    [
-      ['optimistic', 'neutral'],
-      ['neutral', 'pessimistic'],
-    ] as const
-  ).map(([higher, lower]) => ({
+  neighbours.map(([higher, lower]) => ({
     text: `the ${higher} model lies above the ${lower} one${where}`,
     kind: 'above',
     higher: `${higher}${suffix}`,
@@ -146,22 +146,19 @@ const riskClaims = (direction: 'falls' | 'rises', along: string): Claim[] =>
     { text: `the risk is negative (${reading})`, kind: 'negative', series: namesIn(riskSeries, reading) },
     {
       text: `the size of the risk ${direction} with ${along} (${reading})`,
-      // the risk itself is negative: it rises if its size falls
-      kind: direction === 'falls' ? 'rises' : 'falls',
+      kind: direction,
+      isOfSize: true,
       series: namesIn(riskSeries, reading),
     },
-    {
-      text: `the size of the risk is larger for the optimistic model than for the neutral one (${reading})`,
-      kind: 'above',
-      higher: `neutral, ${reading}`,
-      lower: `optimistic, ${reading}`,
-    },
-    {
-      text: `the size of the risk is larger for the neutral model than for the pessimistic one (${reading})`,
-      kind: 'above',
-      higher: `pessimistic, ${reading}`,
-      lower: `neutral, ${reading}`,
-    },
+    ...neighbours.map(
+      ([higher, lower]): Claim => ({
+        text: `the size of the risk is larger for the ${higher} model than for the ${lower} one (${reading})`,
+        kind: 'above',
+        isOfSize: true,
+        higher: `${higher}, ${reading}`,
+        lower: `${lower}, ${reading}`,
+      }),
+    ),
   ])
 
 // The paper says "varied": once over the range of costs of its figure 4, once going on from figure 9's two.
@@ -187,6 +184,15 @@ const fallsWithRate = (series?: readonly string[], where = ''): Claim => ({
   kind: 'falls',
   ...(series ? { series } : {}),
 })
+
+const fallsWithCost = costs.slice(1).map(
+  (cost, at): Claim => ({
+    text: `the mean W falls with the cost (${costs[at]} to ${cost} tokens)`,
+    kind: 'above',
+    higher: `c = ${costs[at]}`,
+    lower: `c = ${cost}`,
+  }),
+)
 
 const earlyLoss = 'loss'
 const earlyExposure = 'exposure'
@@ -264,14 +270,7 @@ export const figures: readonly Figure[] = [
     series: costSeries,
     claims: [
       fallsWithRate(),
-      ...costs.slice(1).map(
-        (cost, at): Claim => ({
-          text: `the mean W falls with the cost (${costs[at]} to ${cost} tokens)`,
-          kind: 'above',
-          higher: `c = ${costs[at]}`,
-          lower: `c = ${cost}`,
-        }),
-      ),
+      ...fallsWithCost,
       { text: 'highest at the lowest cost and q', kind: 'highest', at: 'c = 1', x: 0.01, among: costNames },
       { text: 'lowest at the highest cost and q', kind: 'lowest', at: 'c = 25', x: 0.5, among: costNames },
     ],
@@ -298,14 +297,7 @@ export const figures: readonly Figure[] = [
     series: costSeries,
     claims: [
       { text: 'the mean W rises with W0', kind: 'rises' },
-      ...costs.slice(1).map(
-        (cost, at): Claim => ({
-          text: `the mean W falls with the cost (${costs[at]} to ${cost} tokens)`,
-          kind: 'above',
-          higher: `c = ${costs[at]}`,
-          lower: `c = ${cost}`,
-        }),
-      ),
+      ...fallsWithCost,
       { text: 'highest at the highest W0 and the lowest cost', kind: 'highest', at: 'c = 1', x: 100, among: costNames },
     ],
   },
