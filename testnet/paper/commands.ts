@@ -9,6 +9,7 @@ import { type Output, pairs, table, toJson } from '../../cli/shared/output.ts'
 import { outputFolder } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
+import { limits } from '../../proto/limits.ts'
 import { type TrustModel, trustModels } from '../../proto/records.ts'
 import { environment } from '../shared/environment.ts'
 import { countOutcomes, type FigureReport, figureCsv, figureNamed, runFigures } from './figure.ts'
@@ -78,7 +79,7 @@ function addRun(simulate: Command): void {
     .addOption(
       new Option('--model <name>', 'trust model').choices(Object.keys(trustModels)).default(defaultSetting.model),
     )
-    .option('--w0 <tokens>', 'block size to begin with', wholeNumber(1, 100_000), initialBlockSize)
+    .option('--w0 <tokens>', 'block size to begin with', wholeNumber(1, limits.blockTokens), initialBlockSize)
     .option('--frequency <f>', 'probability that a user buys in a slot', upToOne, frequency)
     .option('--cost <tokens>', "tokens of a product, or a list with each vendor's", tokenCounts, [...costs])
     .option('--q <rate>', 'probability of a double spend', upToOne, doubleSpendRate)

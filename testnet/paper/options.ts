@@ -1,6 +1,7 @@
 // Options of the purchase model on the command line.
 import { InvalidArgumentError, Option } from 'commander'
 import { MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
 
 /** A probability. */
 export function upToOne(text: string): number {
@@ -9,11 +10,15 @@ export function upToOne(text: string): number {
   return value
 }
 
+/** The most that a vendor takes in one payment. */
+const costMax = limits.blockTokens / 2
+
 /** Costs of products in tokens, for one vendor or, with commas, several. */
 export function tokenCounts(text: string): number[] {
   return text.split(',').map(part => {
     const value = /^\d{1,4}$/.test(part) ? Number(part) : 0
-    if (value < 1) throw new InvalidArgumentError('A whole number of tokens from 1 to 9999, or several with commas.')
+    if (value < 1 || value > costMax)
+      throw new InvalidArgumentError(`A whole number of tokens from 1 to ${costMax}, or several with commas.`)
     return value
   })
 }

@@ -10,7 +10,7 @@ import { costsOf, perOption, tokenCounts, upToOne } from '../../paper/options.ts
 import { defaultSetting } from '../../paper/setting.ts'
 import { dayModel, generateTrace } from './model.ts'
 import { generatePaperTrace } from './paper.ts'
-import { formatTrace, type Purchase } from './trace.ts'
+import { formatTrace, type Purchase, traceLimits } from './trace.ts'
 
 interface TraceOptions {
   readonly model: 'day' | 'paper'
@@ -99,6 +99,11 @@ export function addTraceCommand(testnet: Command): void {
     .does((output, options: TraceOptions) => {
       refuseForeignOptions(options)
       const made = options.model === 'day' ? day(options) : paper(options)
+      if (made.length > traceLimits.purchases)
+        throw new MupibError(
+          'usage',
+          `${made.length} purchases are more than a trace may have (${traceLimits.purchases})`,
+        )
       writeAtomic(options.out, formatTrace(made))
       output.result(
         { file: path.resolve(options.out), model: options.model, seed: options.seed, purchases: made.length },

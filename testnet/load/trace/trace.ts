@@ -25,7 +25,7 @@ export interface Purchase {
 }
 
 /** Most purchases in a trace, and most bytes of an item's name. */
-const traceLimits = { purchases: 1_000_000, itemBytes: 128, doubleSpends: 1_000_000 } as const
+export const traceLimits = { purchases: 1_000_000, itemBytes: 128, doubleSpends: 1_000_000 } as const
 
 const required = ['time', 'user', 'vendor', 'item', 'price'] as const
 const columns: readonly string[] = [...required, 'behaviour']
