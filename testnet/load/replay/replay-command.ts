@@ -78,11 +78,12 @@ function finish(summary: ReplaySummary, output: Output): void {
     })
   if (!summary.books.holds)
     throw new MupibError('refused', 'the books do not balance', { hint: 'mupib auditor books --reconcile' })
+  if (summary.faults.length > 0) throw new MupibError('refused', summary.faults.join('; '))
 }
 
 /**
  * Replays purchases and prints the summary. With `dir`, uses the network that runs there, if any. Throws `bad_proof` and
- * `refused` if proofs or books do not hold.
+ * `refused` if proofs or books do not hold, a cheat gets through, or an honest user is not served.
  */
 export async function replayPurchases(
   purchases: readonly Purchase[],

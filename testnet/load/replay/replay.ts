@@ -34,7 +34,8 @@ export async function replay(
   signal: AbortSignal,
 ): Promise<Ended[]> {
   const outcomes: Ended[] = []
-  const begins = Math.min(...customers.flatMap(({ purchases }) => [...purchases].map(({ time }) => time)))
+  const firstTimes = customers.flatMap(({ purchases: [first] }) => first?.time ?? [])
+  const begins = firstTimes.reduce((least, time) => Math.min(least, time), Number.POSITIVE_INFINITY)
   const start = performance.now()
   await shop(customers, {
     ...(speed === undefined ? {} : { dueAt: ({ time }) => start + (time - begins) / speed }),

@@ -71,8 +71,9 @@ async function booksOf({ files, auditor }: Market, signal: AbortSignal): Promise
 }
 
 async function findingsOf({ files }: Market, signal: AbortSignal): Promise<FindingSummary[]> {
-  const { output } = await runProgram(['evidence', 'list', '--dir', files.dir, '--json'], signal)
-  return output === '' ? [] : (JSON.parse(output) as FindingSummary[])
+  const { output, errors } = await runProgram(['evidence', 'list', '--dir', files.dir, '--json'], signal)
+  if (output === '') throw new MupibError('refused', `the evidence could not be listed: ${errors.trim()}`)
+  return JSON.parse(output) as FindingSummary[]
 }
 
 function progressOf(total: number, progress: Progress): (done: number) => void {

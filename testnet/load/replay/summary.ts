@@ -20,6 +20,7 @@ interface DecidedToken {
   readonly serial: string
   readonly payload: Digest
   readonly verdict: Verdict
+  readonly use: string
 }
 
 /** How far a user is trusted, as the auditor tells it. */
@@ -97,6 +98,8 @@ export interface ReplaySummary {
     readonly verdictP50Ms: number | null
     readonly verdictP99Ms: number | null
   }
+  /** What must not happen with this trace, but has. */
+  readonly faults: readonly string[]
   readonly books: BooksSummary
   /** Who cheated, as the auditor and the validators can prove it. */
   readonly findings: readonly FindingSummary[]
@@ -147,6 +150,24 @@ const percentilesOf = (timesMs: readonly number[]): ReplaySummary['latency'] => 
   p99Ms: roundedOrNull(percentile(timesMs, 0.99)),
 })
 
+/** Holds verdicts and deliveries to what the trace says that each user has done. */
+function faultsOf(outcomes: readonly Outcome[], tokens: readonly DecidedToken[]): string[] {
+  const consumed = tokens.filter(({ use }) => use === 'consumed')
+  const invalid = new Set(tokens.filter(({ verdict }) => verdict !== '11').map(({ payload }) => payload))
+  const decided = new Set(tokens.map(({ payload }) => payload))
+  const cheats = new Set(outcomes.flatMap(({ purchase }) => (purchase.behaviour === 'honest' ? [] : purchase.user)))
+  const unnoticed = outcomes.filter(
+    ({ purchase, payment = '' }) =>
+      ['altered', 'forged'].includes(purchase.behaviour) && decided.has(payment) && !invalid.has(payment),
+  )
+  const unserved = outcomes.filter(({ purchase, result }) => !cheats.has(purchase.user) && result !== 'delivered')
+  return Object.entries({
+    'tokens were consumed again': consumed.length - new Set(consumed.map(({ serial }) => serial)).size,
+    'payments with an altered or forged token passed as valid': unnoticed.length,
+    'purchases of honest users were not delivered': unserved.length,
+  }).flatMap(([what, count]) => (count > 0 ? `${count} ${what}` : []))
+}
+
 /** Puts the summary together; `seconds` is how long the replay took. */
 export function summarize(
   outcomes: readonly Outcome[],
@@ -170,6 +191,7 @@ export function summarize(
     unanswered: countsBy(unanswered, outcome => `${resultText(outcome)}: ${outcome.reason ?? ''}`),
     latency: percentilesOf(delivered.map(({ latencyMs }) => latencyMs)),
     verdicts,
+    faults: faultsOf(outcomes, tokens),
     users: userSummaries(outcomes, trustStates),
     waiting: {
       share: outcomes.length === 0 ? 0 : rounded(waits.length / outcomes.length, 4),
@@ -250,6 +272,7 @@ export function summaryText(summary: ReplaySummary): string {
       { head: 'proof checked offline', cell: row => row.checked },
     ]),
     '',
+    'Evidence and money, since the network began:',
     findingsText(summary.findings),
     '',
     booksText(summary.books),
