@@ -3,6 +3,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import * as path from 'node:path'
+import { unlessAborted } from '../../../cli/shared/interrupt.ts'
 import { assert, MupibError } from '../../../proto/errors.ts'
 import { killActor, restartActor } from '../../network/control.ts'
 import type { Actor, NetworkFiles } from '../../network/folders.ts'
@@ -69,7 +70,8 @@ class Shopper {
 
   async kill(): Promise<void> {
     const gone = once(this.#child, 'exit')
-    this.#child.kill('SIGKILL')
+    // one that has ended by itself has failed, and its report says why
+    if (!this.#child.kill('SIGKILL')) await this.#report
     await gone
     const { child, report } = this.#start()
     this.#child = child
@@ -78,7 +80,7 @@ class Shopper {
 
   /** Has it finish what is open; resolves with what it holds then. */
   async finish(): Promise<ShopperReport> {
-    this.#child.send({ type: 'stop' })
+    this.#child.send({ type: 'stop' }, () => {})
     return this.#report
   }
 
@@ -127,7 +129,7 @@ export async function crashPayments(
       if (count % 10 === 0) progress(`${count} of ${options.kills} kills`)
     }
     progress('no more kills: wallets finish what is open')
-    const reports = await Promise.all(shoppers.map(shopper => shopper.finish()))
+    const reports = await unlessAborted(signal, Promise.all(shoppers.map(shopper => shopper.finish())))
     progress('the auditor sends what is queued, and the books are held against each other')
     const { outbox } = await network.auditor<{ outbox: Outbox }>('POST', '/flush', {})
     const { faults, ...counted } = await count(network, reports, signal)
@@ -188,6 +190,7 @@ async function count(
     .flat()
     .filter(({ state }) => state === 'delivered')
     .map(({ payment }) => payment)
+  expect(sold.length > 0, 'nothing was delivered')
   expect(new Set(sold).size === sold.length, 'a payment was delivered for twice')
   const bought = new Set(delivered)
   expect(
