@@ -4,6 +4,7 @@ import { payIn } from '../../cli/channel/paying.ts'
 import { WalletChannels } from '../../cli/channel/wallet-channels.ts'
 import { readJson } from '../../cli/shared/files.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { openMarket, openUser } from '../load/market.ts'
 import { restartActor } from '../network/control.ts'
@@ -50,6 +51,7 @@ export function benchChannel(seconds: number, progress: Progress, signal: AbortS
         const vendorMs = (((cpuSeconds(pid) ?? 0) - tillBefore) * 1_000) / paid.served
         await channels.close()
         signal.throwIfAborted()
+        if (paid.ended !== null) throw new MupibError('refused', `the payments ended early: ${paid.ended}`)
         const cpu = `client ${rounded((user + system) / 1_000 / paid.served, 2)}, vendor ${rounded(vendorMs, 2)}`
         rows.push({
           operation: `payments of one channel, ${way}`,

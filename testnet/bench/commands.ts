@@ -11,7 +11,7 @@ import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { environment, environmentText } from '../shared/environment.ts'
 import { type BenchRow, benchCsv, benchTable } from './row.ts'
-import { benchNames, onRequest, runBenches } from './run.ts'
+import { benchNames, checkGiven, onRequest, runBenches } from './run.ts'
 
 /** Adds `bench`. */
 export function addBenchCommand(program: Command): void {
@@ -62,6 +62,7 @@ function withBench(program: Command, usage: string, description: string, given?:
       const name = given ?? (args.length > 2 ? (args[0] as string | undefined) : undefined)
       if (options.peer && name !== undefined && name !== 'throughput')
         throw new MupibError('usage', `${name} cannot be measured with a peer`, { hint: 'only throughput can' })
+      if (name !== undefined) checkGiven(name, option => bench.getOptionValueSource(option) === 'cli')
       const rows: BenchRow[] = await interruptible(signal =>
         runBenches(
           options.peer ?? name,

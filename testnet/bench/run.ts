@@ -34,6 +34,21 @@ export const onRequest: readonly string[] = ['history', 'cometbft', 'engines']
 /** These kill a validator, and wait for verdicts of the others. */
 const withOneDead: readonly string[] = ['sync', 'degraded']
 
+/** The benchmarks on which an option has no effect. */
+const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
+  seconds: ['locks'],
+  validators: ['scaling', 'engines', 'locks', 'channel', 'crypto'],
+  auditors: benchNames.filter(name => name !== 'purchases'),
+  warmUp: ['idle', 'engines', 'sizes', 'console', 'locks', 'channel', 'claims', 'crypto'],
+}
+
+/** Throws `usage` if an option was given that a benchmark does not read, lest its figure be reported under that option. */
+export function checkGiven(name: string, isGiven: (option: string) => boolean): void {
+  for (const [option, names] of Object.entries(ignoring))
+    if (isGiven(option) && names.includes(name))
+      throw new MupibError('usage', `--${option.replace('U', '-u')} has no effect on ${name}`, { hint: 'leave it out' })
+}
+
 /** Runs one benchmark, or most of them one after the other. Throws `usage` if none has the name, or one needs more validators. */
 export async function runBenches(
   name: string | undefined,
