@@ -75,6 +75,12 @@ it('a new key answers for the keys that it replaces', async () => {
   expect([first, second].map(({ key }) => trustJson(again, key))).toEqual(before)
 })
 
+it('follows a chain of replaced keys of any length', async () => {
+  const { queues, book } = await open()
+  book.people.successorOf = key => (Number(key) < 50_000 ? String(Number(key) + 1) : undefined)
+  expect(() => queues.noteTrust('0')).not.toThrow()
+})
+
 it('a new key gets no credit while the old one has some', async () => {
   const auditor = await open()
   const first = await world.user(9)

@@ -329,13 +329,12 @@ export class Queues {
    */
   noteTrust(name: string): void {
     const { book } = this.#parts
-    const user = this.#users.get(name)
-    if (user) {
-      const { sequence, blockSize } = book.trustState(name)
+    for (let key: string | undefined = name; key !== undefined; key = book.people.successorOf(key)) {
+      const user = this.#users.get(key)
+      if (!user) continue
+      const { sequence, blockSize } = book.trustState(key)
       if (sequence >= user.lastSequence) this.#step(user, { type: 'trust', blockSize, now: Date.now() })
     }
-    const successor = book.people.successorOf(name)
-    if (successor !== undefined) this.noteTrust(successor)
   }
 
   /**
