@@ -17,9 +17,9 @@ import { createKeyFile, parsePublicKey, removeFile, statOf, writeAtomic } from '
 import { type Decision, type Request, type Waiting, withLedger } from './decide.ts'
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
 import { admittedFor, knownMembers, memberNamed } from './members.ts'
-import { readPending, revokedCertificates } from './records.ts'
+import { decidedMemberships, readPending, revokedCertificates } from './records.ts'
 import { givenByFile, givenByName, oneOfEachKey, onLedger, othersAlive } from './revocable.ts'
-import { checkOwner, issuedFor, keepIssued, keysOf, personRoles, replacedBy } from './users.ts'
+import { checkOwner, issuedFor, keepIssued, keysOf, personRoles, remember, replacedBy } from './users.ts'
 
 const dayMs = 86_400_000
 /** A new certificate starts a little in the past, so that clocks that are behind accept it at once. */
@@ -56,6 +56,7 @@ export async function revoke(
   if (Buffer.byteLength(reason) > limits.reasonBytes || /\p{Cc}/u.test(reason))
     throw new MupibError('usage', `a reason is at most ${limits.reasonBytes} bytes, without control characters`)
   const given = givenByFile(home, named)
+  if (given) remember(home, given)
   return withLedger(home, asking, 'revocation', async decide => {
     const revokeOne = (certificate: Digest): Promise<Decision> =>
       decide({
@@ -150,9 +151,12 @@ export async function end(
 ): Promise<Decided & { readonly name: string; readonly role: string }> {
   const home = openAuthorityHome(asking)
   return withLedger(home, asking, 'membership', async decide => {
-    const { role, tokenValue, certificates } = memberNamed(home, name)
+    // by the record, which is what the ledger knows: its certificate may be missing, or say something else
+    const admitted = decidedMemberships(home).find(({ record }) => record.name === name)?.record
+    const { role, tokenValue } = admitted ?? memberNamed(home, name)
+    const certificate = admitted?.certificate ?? memberNamed(home, name).certificates[0]!.facts
     const decision = await decide({
-      record: { kind: 'membership', action: 'end', name, role, certificate: certificates[0]!.facts, tokenValue },
+      record: { kind: 'membership', action: 'end', name, role, certificate, tokenValue },
       certificate: undefined,
       isMetBy: record => record.kind === 'membership' && record.action === 'end' && record.name === name,
     })

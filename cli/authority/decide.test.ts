@@ -5,9 +5,10 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
+import { sha256Hex, zeroDigest } from '../../proto/hash.ts'
 import * as issuing from '../../proto/issuing.ts'
 import { derToPem } from '../../proto/pem.ts'
-import { decodeRecord } from '../../proto/records.ts'
+import { decodeRecord, signRecord } from '../../proto/records.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
@@ -188,6 +189,35 @@ it("with an old copy, a user's later certificate can be revoked by its file afte
   // the thief goes on with the renewed one, so the operator names that
   await expect(revoke(asking, renewed.file, 'stolen')).resolves.toBeDefined()
   expect(membersOn(net).isDead(renewed.fingerprint)).toBe(true)
+})
+
+it('with an old copy, a key that was revoked by its file is replaced by the next, and not revived', async () => {
+  const { asking, issued, copy } = await start()
+  const restore = copy()
+  const { publicKey } = userKey('alice')
+  const forgotten = await issued('alice', 'user', publicKey)
+  restore()
+  await revoke(asking, forgotten.file, 'stolen')
+  await expect(issued('alice', 'user', publicKey)).rejects.toMatchObject({ code: 'certificate_dead' })
+  const next = await issued('alice', 'user', userKey('alice, later').publicKey)
+  expect(readOwnCertificate(next.file).replacedKeys).toEqual([toHex(publicKey)])
+})
+
+it("ends a member that a thief of the authority's key has admitted without a readable certificate", async () => {
+  const { net, asking } = await start()
+  const certificateDer = Uint8Array.of(1, 2, 3)
+  const { publicKey } = keyOf('rogue')
+  const certificate = { fingerprint: sha256Hex(certificateDer), publicKey, notBefore: 0, notAfter: 4e12 }
+  const heading = {
+    network: net.ledger.network,
+    signer: net.genesis.authority.fingerprint,
+    number: 1,
+    previous: zeroDigest,
+  }
+  const member = { name: 'rogue', role: 'auditor', certificate, certificateDer, tokenValue: 0n } as const
+  net.ledger.take(signRecord({ kind: 'membership', action: 'admit', ...heading, ...member }, keyOf('authority')).bytes)
+  await end(asking, 'rogue')
+  expect(membersOn(net).isDead(certificate.fingerprint)).toBe(true)
 })
 
 it('a renewal that is issued while revoke runs does not outlive it', async () => {

@@ -139,7 +139,16 @@ async function fetchMissing(
     progress(`takes ${kind} ${number} from the ledger: this folder lacks it`)
     const der = record.kind === 'membership' ? record.certificateDer : undefined
     // signed again, because the digest does not cover the signature that came with it
-    keepDecision(home, { signed: signRecord(record, home.key), certificate: der && parseCertificate(der) }, decided)
+    keepDecision(home, { signed: signRecord(record, home.key), certificate: der && readable(der) }, decided)
+  }
+}
+
+/** Validators do not parse certificates, so a thief of the key can admit any bytes. */
+function readable(der: Uint8Array): Certificate | undefined {
+  try {
+    return parseCertificate(der)
+  } catch {
+    return undefined
   }
 }
 

@@ -85,17 +85,31 @@ export const issuedFor = (home: AuthorityHome, role: Role, name: string, key: Ui
     bytesEqual(certificate.facts.publicKey, key) ? [certificate] : [],
   )
 
+/** Stores a certificate that an old copy of the folder has forgotten, so that the next key replaces it and none revives it. */
+export function remember(home: AuthorityHome, certificate: Certificate): void {
+  const { role, name, facts } = certificate
+  const owner = ownerOf(home, facts.publicKey)
+  if (personRoles.includes(role) && (owner === undefined || owner === `${role} ${name}`)) register(home, certificate)
+}
+
+/** Returns the certificate's file. Throws `conflict` if its key is somebody else's. */
+function register(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate): string {
+  const { role, name, facts } = certificate
+  const [folder, ownersFile] = [folderOf(home, role, name), ownerFile(home, facts.publicKey)]
+  for (const each of [folder, dirname(ownersFile)]) makeFolder(each)
+  if (!writeOnce(ownersFile, `${role} ${name}\n`)) checkIs(readFileSync(ownersFile, 'utf8').trim(), role, name)
+  const file = join(folder, `${facts.fingerprint.slice(0, 16)}.pem`)
+  writeAtomic(file, certificateToPem(certificate))
+  return file
+}
+
 /**
  * Stores a certificate, and whose key it is for, before it is handed out. Another command may have passed the same checks
  * at the same time: throws `conflict` if it has taken the key, and `already_running` if it has given the person another.
  */
 export function keepIssued(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate): void {
   const { role, name, facts, replacedKeys } = certificate
-  const [folder, ownersFile] = [folderOf(home, role, name), ownerFile(home, facts.publicKey)]
-  for (const each of [folder, dirname(ownersFile)]) makeFolder(each)
-  if (!writeOnce(ownersFile, `${role} ${name}\n`)) checkIs(readFileSync(ownersFile, 'utf8').trim(), role, name)
-  const file = join(folder, `${facts.fingerprint.slice(0, 16)}.pem`)
-  writeAtomic(file, certificateToPem(certificate))
+  const file = register(home, certificate)
   // each command looks after it has written, so at least one of two sees the other
   const linked = [toHex(facts.publicKey), ...replacedKeys]
   if (!personRoles.includes(role) || keysOf(issuedTo(home, role, name)).every(key => linked.includes(key))) return
