@@ -67,7 +67,7 @@ const objectionMs = 2_000
 
 /**
  * Pays as the options say, until the channel is exhausted or the signal aborts. Throws `not_found`, `undecided`,
- * `unreachable`.
+ * `unreachable`, `certificate_dead`.
  */
 export async function payIn(
   channels: WalletChannels,
@@ -76,9 +76,10 @@ export async function payIn(
   signal: AbortSignal,
   onProgress: (progress: Progress) => void,
 ): Promise<Paid> {
-  const { multiaddrs, chunkBytes, hasEnded } = await channels.listening(channel)
+  const { multiaddrs, chunkBytes, hasEnded, certificate } = await channels.listening(channel)
+  await channels.checkVendor(certificate)
   const { ahead, out } = options
-  // aborts if the channel is settled or expires, or if what is delivered cannot be written
+  // aborts if the channel is settled or expires, its vendor is revoked, or what is delivered cannot be written
   const over = new AbortController()
   const { made } = await channels.shown(channel)
   const earlier = { made, kept: channels.store.progress(channel)?.count ?? 0 }
@@ -98,6 +99,7 @@ export async function payIn(
   const run = new Run(client, terms, channel, hasEnded ? { ...options, count: 0 } : options)
   const ticking = setInterval(() => {
     onProgress(run.progress())
+    channels.checkVendor(certificate).catch(error => over.abort(error))
     // an awaited unit may never come, and no later payment is refused before it
     if (isExpired({ terms, expiryMarginMs }, Date.now())) over.abort(new MupibError('refused', 'not paid: expired'))
   }, 1_000)

@@ -60,7 +60,12 @@ export interface Listening {
   readonly chunkBytes: number | undefined
   /** The vendor says that it takes no more payments. The ledger may not know that. */
   readonly hasEnded: boolean
+  /** Of the vendor that says so. */
+  readonly certificate: Digest | undefined
 }
+
+const revokedVendor = (): MupibError =>
+  new MupibError('certificate_dead', 'the vendor was revoked', { hint: 'mupib channel close --alone' })
 
 const defaultPayments = 1_000
 /** Refusals after which nobody can ever open the channel, because neither bank nor vendor has signed it. */
@@ -217,7 +222,8 @@ export class WalletChannels {
     const chunkBytes = Number(there.chunkBytes)
     const isSize = Number.isInteger(chunkBytes) && chunkBytes >= 1 && chunkBytes <= channelLimits.contentBytes
     const hasEnded = there.here?.phase === 'closed' || there.here?.phase === 'stopped'
-    return { multiaddrs, chunkBytes: isSize ? chunkBytes : undefined, hasEnded }
+    const certificate = this.#parties.certificateOf(place)?.facts.fingerprint
+    return { multiaddrs, chunkBytes: isSize ? chunkBytes : undefined, hasEnded, certificate }
   }
 
   #atVendor<T>(
@@ -234,6 +240,12 @@ export class WalletChannels {
     const stored = this.store.channel(channel)
     if (!stored) throw new MupibError('not_found', `this wallet has no channel ${channel}`)
     return { ...stored, place: vendorPlace(stored) }
+  }
+
+  /** Asks for news, and throws `certificate_dead` if a vendor's certificate was revoked: a thief's till goes on serving. */
+  async checkVendor(certificate: Digest | undefined): Promise<void> {
+    await this.#news.refresh()
+    if (certificate !== undefined && this.home.members.isRevoked(certificate)) throw revokedVendor()
   }
 
   /** Throws `not_found`. */

@@ -1,5 +1,6 @@
 // Channels end to end: a wallet, a till and a bank over real HTTP and real streams, with a ledger. The money is read
 // from the bank.
+
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import * as net from 'node:net'
@@ -24,6 +25,7 @@ import { createProgram } from '../main.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
+import { MemberNews } from '../shared/member-news.ts'
 import { toJson } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
@@ -439,6 +441,18 @@ describe('a channel of a wallet', () => {
     for (const _ of ['before the news', 'after them'])
       await expect(pair.open()).rejects.toMatchObject({ code: 'certificate_dead' })
     expect(await showChannels(pair.whose)).toEqual([])
+  })
+
+  it('is not paid in any more once the wallet hears that its vendor was revoked, though the till goes on', async () => {
+    const deaf = vi.spyOn(MemberNews.prototype, 'follow').mockImplementation(() => {})
+    onTestFinished(() => deaf.mockRestore())
+    const pair = await Pair.start()
+    await pair.open()
+    const { fingerprint } = pair.till.till.home
+    revoke(pair.world.net, fingerprint)
+    await vi.waitUntil(() => pair.world.bank.home.members.isDead(fingerprint))
+    await expect(pair.pay(1)).rejects.toMatchObject({ code: 'certificate_dead' })
+    expect(await showChannels(pair.whose)).toMatchObject([{ made: 0 }])
   })
 
   it('is shown as lapsed once it is too late to open its draft', async () => {

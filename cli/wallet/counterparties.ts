@@ -1,6 +1,8 @@
 // The services that a wallet calls: its bank, its auditor, and vendors by name or address. Every request is signed
 // and every reply checked.
+
 import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
+import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
@@ -108,12 +110,17 @@ export class Counterparties {
     return this.#ask({ base: listed?.base ?? url, name, role: 'vendor' }, method, path, body, { limitMs: vendorMsMax })
   }
 
+  /** Returns the certificate of a vendor's last reply, if it is still valid. */
+  certificateOf({ name }: Pick<PaidVendor, 'name'>): Certificate | undefined {
+    return this.#checks.lastOf('vendor', name, Date.now())
+  }
+
   /**
    * Returns a vendor with the key that signed a statement of its last reply. It may have got a new key since the wallet
    * read its offer, and its certificate then names all earlier ones.
    */
   signerOf(signed: SignedStatement, vendor: PaidVendor): PaidVendor {
-    const present = this.#checks.lastOf('vendor', vendor.name, Date.now())
+    const present = this.certificateOf(vendor)
     if (!present || bytesEqual(present.facts.publicKey, vendor.publicKey)) return vendor
     const keys = [present.facts.publicKey, ...present.replacedKeys.map(bytesOfHex)]
     return { ...vendor, publicKey: keys.find(key => verifyStatement(signed, key)) ?? vendor.publicKey }
