@@ -1,7 +1,10 @@
 // A wallet's tokens and open entries in memory, on top of its store. An event takes effect here at once, so that no
 // two payments use the same token, and resolves once it is on disk.
+
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
+import { bytesEqual } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from './entries.ts'
 import {
@@ -53,6 +56,8 @@ export class WalletBook {
 
   static async open(home: WalletHome, store: WalletStore): Promise<WalletBook> {
     const tokens = new Map((await store.tokens()).map(token => [tokenName(token), token]))
+    if ([...tokens.values()].some(({ group }) => !bytesEqual(group.holder, home.key.publicKey)))
+      throw new MupibError('bad_key', 'the store holds tokens of another key', { hint: `move ${home.store} away` })
     const open = new Map((await store.openEntries()).map(entry => [entry.number, entry]))
     let lastNumber = 0
     for await (const { number } of store.newest(1)) lastNumber = number

@@ -12,9 +12,10 @@ import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { atMost } from '../shared/timers.ts'
 import { openAccount } from '../testing/bank.ts'
-import { restoreCopy } from '../testing/homes.ts'
+import { restoreCopy, userKey } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
+import { WalletBook } from './book.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import { backUp, createWallet, restoreWallet, withWallet } from './operations.ts'
@@ -307,6 +308,13 @@ describe('a wallet whose folder is an old copy', () => {
   it('does not give back tokens that were spent since', async () => {
     const old = await oldCopy(wallet => wallet.pay(newspaper('kiosk', 3n)))
     await expect(old.returnTokens()).rejects.toMatchObject({ code: 'store_behind' })
+    await expect(old.returnTokens()).rejects.toThrow('10 are unchecked')
+  })
+
+  it('is not opened with another key, whose payments could not spend its tokens', async () => {
+    const { home, book } = await oldCopy(async () => {})
+    const opening = WalletBook.open({ ...home, key: userKey('another') }, book.store)
+    await expect(opening).rejects.toMatchObject({ code: 'bad_key' })
   })
 
   it('finds out when it recovers', async () => {

@@ -6,7 +6,7 @@ import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import type { MupibError } from '../../proto/errors.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CallLimits } from '../shared/http.ts'
@@ -208,6 +208,12 @@ export class Wallet {
       // Only the wallet's own finding counts: an auditor must not hold back its users' money, by silence or by an error.
       if (this.restoration?.restoredAt !== before) throw error
     })
+    const unchecked = this.book.tokensIn('unchecked').length
+    // whoever empties a wallet before its key is revoked must not take this for done
+    if (count === undefined && unchecked > 0 && this.book.tokensIn('free').length === 0)
+      throw new MupibError('insufficient_tokens', `no token is free, and ${unchecked} are unchecked`, {
+        hint: 'mupib user recover checks them; mupib user return --unchecked gives them back at once',
+      })
     return this.#finishReturns(await beginReturns(this.home, this.book, count))
   }
 
