@@ -101,9 +101,9 @@ export const networkLimits = {
   /** Follow requests in one session, and requests that wait for a record's decision. */
   sessionFollows: 16,
   sessionWaits: 16_384,
-  /** Sessions of one client, and of all clients. */
+  /** Sessions of one client, and from how many in all each gets only one. The host limits the number of clients. */
   sessionsPerPeer: 4,
-  sessionsTotal: 1_024,
+  sessionsCrowded: 1_024,
 
   /** Bytes of one gossip message, and of the frame around it. */
   gossipMessageBytes: Math.ceil(1.2 * MiB),

@@ -1,5 +1,5 @@
 import type { Stream } from '@libp2p/interface'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { admit, createTestHost, numbered, numberOf, peerIdOf, stopAfter, type TestHost, until } from '../testing/p2p.ts'
 import type { PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
@@ -134,6 +134,20 @@ describe('client sessions', () => {
     }
     await until(() => streams.filter(stream => stream.status !== 'open').length === 3)
     expect(server.server.sessions()).toHaveLength(networkLimits.sessionsPerPeer)
+  })
+
+  it('are one for each client once there are many, so that few clients cannot take them all', async () => {
+    const { sessionsCrowded } = networkLimits
+    Object.assign(networkLimits, { sessionsCrowded: 2 })
+    onTestFinished(() => void Object.assign(networkLimits, { sessionsCrowded }))
+    const server = await createServer(() => ({ onFrame: () => {} }))
+    const greedy = await createClient(2)
+    await greedy.host.dial(server.host.peerId, server.host.multiaddrs())
+    for (let count = 0; count < 3; count += 1)
+      await greedy.host.openStream(server.host.peerId, server.host.protocol('client'))
+    await until(() => server.events.some(({ kind }) => kind === 'session_refused'))
+    open(await createClient(3), server)
+    await until(() => server.server.sessions().length === 3)
   })
 
   it('count against their client until their frames are handled, although they were reset', async () => {

@@ -64,7 +64,8 @@ export async function createSessionServer(options: SessionServerOptions): Promis
 
   await host.handle(protocol, options.roles ?? clientRoles, (raw, peerId, role) => {
     const ofPeer = [...counted].filter(session => session.peerId === peerId).length
-    if (ofPeer >= networkLimits.sessionsPerPeer || open.size >= networkLimits.sessionsTotal) {
+    const isCrowded = open.size >= networkLimits.sessionsCrowded
+    if (ofPeer >= (isCrowded ? 1 : networkLimits.sessionsPerPeer)) {
       host.log({ kind: 'session_refused', peerId, reason: 'too many sessions' })
       raw.abort(new Error('too many sessions'))
       return
