@@ -212,6 +212,7 @@ export class ChannelClient {
 
   /** Keeps a stream to the vendor from now on. */
   connect(host: Host, multiaddrs: readonly string[]): void {
+    let isAnswered = false
     this.#link = openSession({
       host,
       peerId: peerIdFromPublicKey(this.#context.terms.vendor),
@@ -221,8 +222,15 @@ export class ChannelClient {
       frameBytesMax: channelLimits.frameBytes,
       queueBytesMax: channelLimits.queueBytes,
       inFlightMax: channelLimits.turnPayments,
-      onFrame: frame => this.#turns.push({ event: { type: 'received', message: decodeVendorMessage(frame) } }),
+      onFrame: frame => {
+        const message = decodeVendorMessage(frame)
+        // a stream has one `hello`, and checking an answer can take 1,024 hashes
+        if (message.type === 'held' && isAnswered) return
+        isAnswered ||= message.type === 'held'
+        return this.#turns.push({ event: { type: 'received', message } })
+      },
       onUp: () => {
+        isAnswered = false
         this.#unheard += 1
         this.#tell({ type: 'connected' })
       },
