@@ -1,7 +1,7 @@
 // Client and vendor over real streams: accepted, paid, disconnected, crashed, resumed, closed.
 
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { createHost, type Host } from '../../node/p2p/host.ts'
+import { createHost, type Host, peerIdFromPublicKey } from '../../node/p2p/host.ts'
 import { openSession } from '../../node/p2p/sessions.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'
@@ -17,6 +17,7 @@ import { noItem } from './client-rules.ts'
 import { channelLimits } from './limits.ts'
 import { type ClientMessage, encodeMessage } from './messages.ts'
 import { ChannelStore } from './store.ts'
+import { Pace } from './turns.ts'
 import { ChannelVendor, type ChannelVendorOptions } from './vendor.ts'
 import { stepVendor } from './vendor-rules.ts'
 
@@ -221,6 +222,33 @@ describe('a channel over streams', () => {
     expect(together.reduce((sum, count) => sum + count)).toBe(16)
     expect(Math.max(...together)).toBeLessThanOrEqual(channelLimits.turnLocks.bls)
     expect((await world.vendor.progress(world.channel))!.checked).toBe(16)
+  })
+
+  it('hears of the ledger and stops while its client has to rest, and checks nothing that waits then', async () => {
+    const pace = new Pace()
+    const world = await ready({ pace }, 8)
+    await world.pay(1)
+    const resting = vi.spyOn(pace, 'rest')
+    pace.charge('somebody else', 0)
+    pace.charge(peerIdFromPublicKey(clientKey.publicKey), 3_600_000)
+    world.pay(1).catch(() => {})
+    await expect.poll(() => resting.mock.calls.length).toBe(1)
+    await world.vendor.ledger(world.channel, { state: 'open', index: 0 })
+    world.pay(4).catch(() => {})
+    await expect.poll(() => resting.mock.calls.length).toBe(2)
+    await world.vendor.stop()
+    expect(world.served).toEqual([1, 2])
+  })
+
+  it('takes one answer to its hello, since a false one is slow to check', async () => {
+    const step: typeof stepVendor = (context, state, event) => {
+      const { state: next, effects } = stepVendor(context, state, event)
+      const lie = { type: 'send', message: { type: 'held', index: 9, word: new Uint8Array(32) } } as const
+      return { state: next, effects: event.type === 'hello' ? [...effects, lie] : effects }
+    }
+    const world = await ready({ step })
+    await world.pay(2)
+    expect(world.faults).toEqual([])
   })
 
   it('checks no lock any more once its vendor has stopped', async () => {

@@ -21,6 +21,25 @@ it('an urgent event comes before all that wait', async () => {
   expect(handled).toEqual([['a'], ['the ledger', 'b'], ['c']])
 })
 
+it('a client rests while somebody else is served too, or after a long piece of work', async () => {
+  let pace = new Pace()
+  const ending = new AbortController()
+  const isResting = (customer: string): Promise<boolean> =>
+    Promise.race([pace.rest(customer, ending.signal).then(() => false), pace.next().then(() => true)])
+  const flood = (): void => {
+    for (let count = 0; count < 1_000; count++) pace.charge('eve', 40)
+  }
+  pace.charge('slow', 60_000)
+  expect(await isResting('slow')).toBe(true)
+  pace = new Pace()
+  flood()
+  expect(await isResting('eve')).toBe(false)
+  pace.charge('alice', 1)
+  flood()
+  expect([await isResting('eve'), await isResting('alice')]).toEqual([true, false])
+  ending.abort()
+})
+
 it('everything else has its turn between two pieces of work', async () => {
   const pace = new Pace()
   const done: string[] = []

@@ -1,9 +1,37 @@
 // Handles events in turns. Everything that arrives during one turn makes up the next, so one check and one synced
 // write serve all of it.
+import { setTimeout as pause } from 'node:timers/promises'
+import { TimeShares } from '../../node/p2p/time-shares.ts'
 
-/** Lets channels take turns with each other and with everything else in the process. */
+/** How long somebody counts as a customer after it was last served, in milliseconds. */
+const presentMs = 10_000
+
+/** Longer pieces of work always count: between them, a newcomer would need many seconds even to connect. */
+const longMs = 50
+
+/**
+ * Lets channels take turns with each other and with everything else in the process. Turns alone would not be fair: one
+ * can take a thousand times as long as another. So a client has only its share of the time, unless it is alone.
+ */
 export class Pace {
+  readonly #shares = new TimeShares()
   #last: Promise<void> = Promise.resolve()
+  #latest: { readonly customer: string; readonly at: number } | undefined
+  #sharedUntil = Number.NEGATIVE_INFINITY
+
+  /** Counts work for a customer, in milliseconds. */
+  charge(customer: string, workMs: number): void {
+    const [latest, at] = [this.#latest, performance.now()]
+    if (latest && latest.customer !== customer) this.#sharedUntil = latest.at + presentMs
+    this.#latest = { customer, at }
+    if (at < this.#sharedUntil || workMs > longMs) this.#shares.charge(customer, workMs)
+  }
+
+  /** Waits until a customer's work so far is within its share, or for the signal. */
+  async rest(customer: string, signal: AbortSignal): Promise<void> {
+    const waitMs = this.#shares.waitMs(customer)
+    if (waitMs > 0) await pause(waitMs, undefined, { signal }).catch(() => {})
+  }
 
   next(): Promise<void> {
     this.#last = this.#last.then(() => new Promise(resolve => setImmediate(resolve)))

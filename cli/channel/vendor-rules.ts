@@ -226,7 +226,8 @@ function take(context: VendorContext, state: VendorState, payments: readonly Pay
       if (known && isSamePayment(known, payment)) {
         // payment 0 pays for nothing
         const isLastServed = payment.index > 0 && payment.index === heldIndex(state)
-        if (isLastServed) after.push({ type: 'serve', index: payment.index, item: payment.item })
+        if (isLastServed && !after.some(({ type }) => type === 'serve'))
+          after.push({ type: 'serve', index: payment.index, item: payment.item })
         continue
       }
       // payments accepted earlier in this turn are dropped with the channel, because they are neither on disk nor

@@ -50,6 +50,8 @@ export interface ChannelVendorOptions {
   readonly onMisconduct?: (channel: Digest, misconduct: Misconduct) => void
   /** The store failed, so nothing more is accepted. */
   readonly onFailure?: (error: unknown) => void
+  /** Of the till, which has other customers as well. */
+  readonly pace?: Pace
   /** Decides what to do; by default the rules of an honest vendor. */
   readonly step?: typeof stepVendor
 }
@@ -61,6 +63,10 @@ async function storedState(store: ChannelStore, channel: Digest): Promise<Vendor
   const phase = progress?.phase === 'closing' ? 'closed' : (progress?.phase ?? 'open')
   return { phase, last, served: last?.index ?? 0, checked: progress?.count ?? 0, claim: progress?.claim }
 }
+
+/** What a slow machine encrypts and sends. */
+const sentBytesPerMs = 20_000
+const stepMsMost = 1_000
 
 interface Input {
   readonly link: Link | undefined
@@ -74,6 +80,9 @@ class VendorChannel {
   readonly #turns: Turns<Input>
   /** Payments of this turn, and those whose locks are waiting. */
   readonly #recent = new Map<number, Payment>()
+  readonly #pace: Pace
+  /** Cuts a rest short. */
+  #waking = new AbortController()
   #state: VendorState
   #link: Link | undefined
   #lockTimer: NodeJS.Timeout | undefined
@@ -85,12 +94,16 @@ class VendorChannel {
     state: VendorState,
   ) {
     this.#options = options
+    this.#pace = pace
     this.#state = state
     const locksMax = channelLimits.turnLocks[terms.suite]
     this.#turns = new Turns(locksMax, async inputs => {
       try {
-        // whoever floods a channel delays only that channel
-        if (inputs[0]?.link) await pace.next()
+        const link = inputs[0]?.link
+        if (link) {
+          await pace.rest(link.peerId, this.#waking.signal)
+          await pace.next()
+        }
         await this.#turn(inputs)
       } catch (error) {
         options.onFailure?.(error)
@@ -127,10 +140,16 @@ class VendorChannel {
 
   push(input: Input): Promise<void> {
     const { type } = input.message
-    return this.#turns.push(input, type === 'ledger' || type === 'end')
+    const isUrgent = type === 'ledger' || type === 'end'
+    if (isUrgent) {
+      this.#waking.abort()
+      this.#waking = new AbortController()
+    }
+    return this.#turns.push(input, isUrgent)
   }
 
   async stop(): Promise<void> {
+    this.#waking.abort()
     await this.#turns.drained()
     // the last turn may have started a new wait
     clearTimeout(this.#lockTimer)
@@ -160,8 +179,9 @@ class VendorChannel {
     const now = this.#options.now()
     for (const { link, message } of inputs) {
       if (message.type === 'payment') {
-        // payments left on an earlier stream are sent again on the newer one
-        if (link === this.#link) payments.push(message.payment)
+        // Payments left on an earlier stream are sent again on the next. Checking them could keep a till from stopping
+        // for a whole dispute window.
+        if (link === this.#link && link?.isOpen) payments.push(message.payment)
         continue
       }
       if (payments.length > 0) yield [{ type: 'payments', payments, now }]
@@ -173,7 +193,12 @@ class VendorChannel {
   }
 
   #step(event: VendorEvent): readonly VendorEffect[] {
+    const begun = performance.now()
     const { state, effects } = (this.#options.step ?? stepVendor)(this.#context, this.#state, event)
+    const sendingMs = event.type === 'delivered' ? event.content.length / sentBytesPerMs : 0
+    // the process may have been suspended
+    const workMs = Math.min(performance.now() - begun, stepMsMost) + sendingMs
+    if (this.#link) this.#pace.charge(this.#link.peerId, workMs)
     this.#state = state
     for (const effect of effects)
       if (effect.type === 'persist')
@@ -257,11 +282,12 @@ export class ChannelVendor {
   readonly #options: ChannelVendorOptions
   /** Channels in use; settled ones are read from the store. */
   readonly #channels = new Map<Digest, Promise<VendorChannel>>()
-  readonly #pace = new Pace()
+  readonly #pace: Pace
   #server: SessionServer | undefined
 
   constructor(options: ChannelVendorOptions) {
     this.#options = options
+    this.#pace = options.pace ?? new Pace()
   }
 
   /** Resumes the channels that are open on the ledger, and lets clients in. */
@@ -331,7 +357,7 @@ export class ChannelVendor {
 
   async stop(): Promise<void> {
     await this.#server?.stop()
-    for (const channel of this.#channels.values()) await (await channel).stop()
+    await Promise.all([...this.#channels.values()].map(async channel => (await channel).stop()))
   }
 
   async #channel(channel: Digest): Promise<VendorChannel | undefined> {
