@@ -7,10 +7,12 @@ import { createTestNetwork, type TestNetwork } from '../../node/testing/client.t
 import { until } from '../../node/testing/p2p.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
 import { identify } from '../testing/bank.ts'
 import { exchange } from './exchange.ts'
 import { type Peer, signedCall } from './http.ts'
 import { CertificateChecks, certificateToText, type Identity } from './identity.ts'
+import { Members } from './members.ts'
 import { bodyLimits, createServer } from './server.ts'
 import { type PartyName, signRequest } from './signed-http.ts'
 import { workOfEach } from './together.ts'
@@ -18,6 +20,7 @@ import { workOfEach } from './together.ts'
 let net: TestNetwork
 let server: ReturnType<typeof createServer>
 let bank: Peer
+let members: Members
 let mallory: Identity
 let bob: Identity
 let operator: Identity
@@ -27,10 +30,11 @@ let scans: ((result: object) => void)[]
 beforeEach(async () => {
   scans = []
   net = await createTestNetwork()
-  operator = await identify(net, 'bank', 'kiosk-bank')
+  operator = await identify(net, 'bank', 'bank', keyOf('bank'))
   mallory = await identify(net, 'user', 'mallory')
   bob = await identify(net, 'user', 'bob')
-  server = createServer({ identity: operator, checks: new CertificateChecks(operator.roots) })
+  members = new Members(net.genesis)
+  server = createServer({ identity: operator, checks: new CertificateChecks(operator.roots, members) })
   const ofUsers = { access: ['user'] } as const
   server.get('/status', { config: { access: 'anyone' } }, () => ({ state: 'running' }))
   server.post('/orders', { config: ofUsers, bodyLimit: bodyLimits.batch }, request => request.body)
@@ -48,7 +52,7 @@ beforeEach(async () => {
     throw new MupibError('insufficient_funds', 'not yet')
   })
   server.post('/never', { config: ofUsers }, () => Promise.reject(new MupibError('conflict', 'never')))
-  bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'kiosk-bank', role: 'bank' }
+  bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'bank', role: 'bank' }
 })
 
 afterEach(async () => {
@@ -64,7 +68,7 @@ const announced: ClientRequest[] = []
 
 /** Announces a body and sends none of it. Resolves with the refusal, if one comes anyway. */
 function announce(by: Identity | undefined, bytes: number, to: PartyName = bank): Promise<string> {
-  const body = Buffer.alloc(bytes)
+  const body = Buffer.alloc(bytes, '1')
   const signed = by ? signRequest(by, to, { method: 'POST', path: '/orders', body }).headers : {}
   return new Promise(resolve => {
     const headers = { ...signed, 'content-type': 'application/json', 'content-length': bytes }
@@ -97,6 +101,15 @@ describe('a service', () => {
     scans[0]!({})
     expect([...(await together), await send()]).toEqual([409, 429, 429])
     expect(await ask(bob, 'POST', '/once')).toEqual({})
+  })
+
+  it('refuses a request whose caller is revoked before its body has come', async () => {
+    const isDead = vi.spyOn(members, 'isDead')
+    const refusal = announce(mallory, 2)
+    await until(() => isDead.mock.calls.length > 0)
+    isDead.mockReturnValue(true)
+    announced.at(-1)!.end('11')
+    expect(await refusal).toBe('certificate_dead')
   })
 
   it('still refuses a copy after so many other refusals that it has forgotten this one', async () => {
@@ -150,7 +163,7 @@ describe('a service', () => {
   it('refuses by the headers, and waits for no body', async () => {
     expect(await announce(undefined, 1_000)).toBe('bad_signature')
     expect(await announce({ ...mallory, key: bob.key }, 1_000)).toBe('bad_signature')
-    expect(await announce(mallory, 1_000, { role: 'bank', name: 'bank' })).toBe('bad_signature')
+    expect(await announce(mallory, 1_000, { role: 'bank', name: 'other-bank' })).toBe('bad_signature')
     expect(await announce(mallory, bodyLimits.batch + 1)).toBe('too_large')
   })
 

@@ -48,6 +48,9 @@ const capacity = {
   bodyBytes: 32 * 1024 * 1024,
 } as const
 
+/** What a caller gets from a reserve, even if others have taken all that they can. */
+const modest = { requests: 8, bodyBytes: 64 * 1024 } as const
+
 /** Bytes of long replies that one caller may leave unread, and from what size on a reply counts as long. */
 const unreadBytes = { most: 16 * 1024 * 1024, least: 16 * 1024 } as const
 
@@ -81,8 +84,8 @@ export class Admission {
   readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
   readonly #strangersWork = new Budget(capacity.strangersWork, capacity.workMemoryMs)
   /** Most of them are long polls. Their connections are protected, so they must leave room for new ones. */
-  readonly #openRequests = new Shares(connectionsMax() / 2)
-  readonly #bodyBytes = new Shares(capacity.bodyBytes)
+  readonly #openRequests = new Shares(connectionsMax() / 2, modest.requests)
+  readonly #bodyBytes = new Shares(capacity.bodyBytes, modest.bodyBytes)
   readonly #unread = new Map<string, Map<Socket, number>>()
   readonly #scanClock = new SharedClock()
   readonly #copies = new TurnOfEach<string>()
@@ -130,8 +133,13 @@ export class Admission {
 
   /** Runs a request's handler. Its caller's share stays taken until that ends, even if the caller hangs up. */
   handle<T>(request: FastifyRequest, handler: () => Promise<T>): Promise<T> {
+    const run = async (): Promise<T> => {
+      // its caller decides how long a request waits for its body or its turn, and may have been revoked meanwhile
+      if (request.caller) this.#checks.checkAlive(request.caller)
+      return handler()
+    }
     const handled = this.#unlessRefused(request, () =>
-      request.routeOptions.config.isScan ? this.#scan(request, handler) : handler(),
+      request.routeOptions.config.isScan ? this.#scan(request, run) : run(),
     )
     this.#handlers.set(request, handled)
     return handled

@@ -57,7 +57,7 @@ export class CertificateChecks {
         field: 'certificate',
       })
     const admitted = this.#admitted(certificate)
-    this.#checkAlive(certificate, admitted)
+    this.checkAlive(certificate, admitted)
     if (now !== undefined && (now < facts.notBefore || now > facts.notAfter))
       throw new MupibError('certificate_dead', `the certificate of ${name} is not valid now`, {
         field: 'certificate',
@@ -93,8 +93,9 @@ export class CertificateChecks {
     return member && certificatesFor(member, facts.publicKey)
   }
 
-  /** A revoked key and a member that has ended stay out, whichever certificate they show. */
-  #checkAlive({ role, name, facts }: Certificate, admitted: readonly CertificateFacts[] = []): void {
+  /** Throws `certificate_dead` for a revoked key and a member that has ended, whichever certificate they show. */
+  checkAlive(certificate: Certificate, admitted = this.#admitted(certificate) ?? []): void {
+    const { role, name, facts } = certificate
     const members = this.#members
     if (!members) return
     // on the ledger, one certificate of a key speaks for all of them

@@ -13,6 +13,17 @@ describe('shares', () => {
     expect(takeAll('a')).toBe(0)
   })
 
+  it('keep a reserve for modest callers, which it takes many to use up', () => {
+    const shares = new Shares(1_024, 4)
+    let callers = 0
+    while (shares.take(`caller ${callers}`, 1)) {
+      while (shares.take(`caller ${callers}`, 1));
+      callers += 1
+    }
+    expect(callers).toBeGreaterThan(128)
+    expect(callers).toBeLessThan(150)
+  })
+
   it('are free again once they are given back', () => {
     const shares = new Shares(100)
     const giveBack = shares.take('a', 50)!

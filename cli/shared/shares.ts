@@ -1,20 +1,27 @@
 // Fair shares of a service's resources: nobody may use more than they leave free for others. A single caller gets
-// half, and n greedy ones together leave room for another share as large as each of theirs.
+// half.
 
 /** A resource that callers hold for a while, such as memory. */
 export class Shares {
   readonly #total: number
+  readonly #modest: number
   readonly #held = new Map<string, number>()
   #sum = 0
 
-  constructor(total: number) {
+  /**
+   * Each greedy caller halves what is free and keeps it, so a dozen leave nothing. Those who hold no more than `modest`
+   * therefore share a reserve of half as much again.
+   */
+  constructor(total: number, modest = 0) {
     this.#total = total
+    this.#modest = modest
   }
 
   /** Takes an amount until the returned function is called; returns undefined if it exceeds the caller's share. */
   take(caller: string, amount: number): (() => void) | undefined {
     const held = (this.#held.get(caller) ?? 0) + amount
-    if (held > this.#total - this.#sum - amount) return undefined
+    const isInReserve = held <= this.#modest && this.#sum + amount <= 1.5 * this.#total
+    if (!isInReserve && held > this.#total - this.#sum - amount) return undefined
     if (amount === 0) return () => {}
     this.#held.set(caller, held)
     this.#sum += amount
