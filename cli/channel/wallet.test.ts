@@ -534,16 +534,20 @@ describe('a channel of a wallet', () => {
     await expect(pair.open(100)).rejects.toMatchObject({ code: 'channel_terms' })
   })
 
-  it.each(['client', 'vendor'])('is served no more once its %s is revoked, also after a restart', async party => {
-    const pair = await Pair.start()
-    const channel = await pair.open(100)
-    await pair.pay(8)
-    await pair.restartTill()
-    revoke(pair.world.net, (party === 'client' ? openWalletHome(pair.dir) : pair.till.till.home).fingerprint)
-    await expect
-      .poll(() => pair.till.channels!.show(channel), { timeout: 10_000 })
-      .toMatchObject({ here: { phase: 'closed', held: 8 } })
-  })
+  it.each(['client', 'vendor', 'bank'] as const)(
+    'is served no more once its %s is revoked, also after a restart',
+    async party => {
+      const pair = await Pair.start()
+      const channel = await pair.open(100)
+      await pair.pay(8)
+      await pair.restartTill()
+      const homes = { client: openWalletHome(pair.dir), vendor: pair.till.till.home, bank: pair.world.bank.home }
+      revoke(pair.world.net, homes[party].fingerprint)
+      await expect
+        .poll(() => pair.till.channels!.show(channel), { timeout: 10_000 })
+        .toMatchObject({ here: { phase: 'closed', held: 8 } })
+    },
+  )
 
   it('is served no more by a vendor that missed its revocation, and is claimed under its next key', async () => {
     const pair = await Pair.start()
