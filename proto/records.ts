@@ -447,8 +447,8 @@ export const hasPayments = (signed: SignedRecord): signed is SignedRecord<TokenB
 export const spentTokens = (signed: SignedRecord): number => (hasPayments(signed) ? packedPayments(signed).tokens : 0)
 
 /**
- * Returns what a channel record costs to check, in signatures. A vendor's claim takes up to 1,024 hashes, which cost
- * as much as seven.
+ * Returns what a channel record costs to check, in signatures. A vendor's claim takes up to 1,024 hashes, which count
+ * as seven. They take as long as about a dozen, but the figure is part of the rules for a valid block.
  */
 export function channelChecks(record: LedgerRecord): number {
   if (record.kind === 'channelOpen') return 3

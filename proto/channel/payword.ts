@@ -2,8 +2,8 @@
 // w_n at random and computes w_{i-1} = H(i, w_i). Payment i reveals w_i, which nobody can compute from earlier
 // payments. The terms commit to H'(w_0), H'(w_1024), …, never to a w itself: w_1024 in the open would be worth 1,024
 // payments.
-import { bytesEqual, Writer } from '../bytes.ts'
-import { hashParts } from '../hash.ts'
+import { bytesEqual, concatBytes, Writer } from '../bytes.ts'
+import { domainPrefix, hashParts, sha256Latin1 } from '../hash.ts'
 import { limits } from '../limits.ts'
 import type { ChannelTerms } from './terms.ts'
 
@@ -48,7 +48,21 @@ export function checkClaim(
   const place = Math.floor(index / span)
   const anchor = anchors[place]
   if (!anchor) return false
-  let at = value
-  for (let i = index; i > place * span; i--) at = paywordStep(nonce, i, at)
-  return bytesEqual(paywordAnchor(nonce, place * span, at), anchor)
+  return bytesEqual(paywordAnchor(nonce, place * span, stepsDown(nonce, index, value, place * span)), anchor)
+}
+
+/**
+ * Computes w_to from w_from, as `paywordStep` does, but in one buffer. That is several times as fast, and anybody can have
+ * a validator or a bank do it for a false claim.
+ */
+function stepsDown(nonce: Uint8Array, from: number, value: Uint8Array, to: number): Uint8Array {
+  const hashed = concatBytes(domainPrefix('payword'), nonce, new Uint8Array(4), value)
+  const valueAt = hashed.length - paywordBytes
+  const view = new DataView(hashed.buffer, hashed.byteOffset)
+  for (let index = from; index > to; index--) {
+    view.setUint32(valueAt - 4, index)
+    const next = sha256Latin1(hashed)
+    for (let at = 0; at < paywordBytes; at++) hashed[valueAt + at] = next.charCodeAt(at)
+  }
+  return hashed.subarray(valueAt)
 }
