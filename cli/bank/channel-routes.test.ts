@@ -1,12 +1,13 @@
 // Channels and reputations over HTTP: who may ask for what, and the form of the answers.
 import * as fs from 'node:fs'
 import * as nodePath from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { type ChannelClaim, encodeClaim } from '../../proto/channel/claims.ts'
 import { encodeTerms } from '../../proto/channel/terms.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { Admission } from '../shared/admission.ts'
 import { signedCall } from '../shared/http.ts'
 import { keyText, ServedBank } from '../testing/bank-service.ts'
 import { verifyFile } from '../verify/verify.ts'
@@ -68,6 +69,11 @@ it('a client opens, a party closes, and both see how they stand', async () => {
   expect(await news(stranger)).toEqual({ ...first, channels: [] })
   expect(await news(vendor, `?after=${first.height}`)).toEqual({ ...first, channels: [] })
   await expect(news(served.auditor)).rejects.toMatchObject({ code: 'wrong_role' })
+  // a page costs far more than a request is charged in advance
+  const scan = vi.spyOn(Admission.prototype, 'scan')
+  await news(user)
+  expect(scan).toHaveBeenCalledOnce()
+  scan.mockRestore()
   // at most four requests may wait, and a closed connection stops waiting
   const peer = { base: served.base, name: 'bank', role: 'bank' } as const
   const path = `/channels?wait=1&after=${first.height}`

@@ -29,6 +29,10 @@ declare module 'fastify' {
     /** Its cost depends on what is stored. Each caller runs one such request at a time, and pays for its duration, so it must not wait for others. */
     isScan?: boolean
   }
+  interface FastifyInstance {
+    /** Runs a part of a request as a scan, for a route that also waits. Throws `stopped` if its caller has hung up. */
+    scan<T>(request: FastifyRequest, run: () => Promise<T>): Promise<T>
+  }
   interface FastifyRequest {
     /** Who signed the request; undefined if nobody did and the route is for anybody. */
     caller: Certificate | undefined
@@ -60,6 +64,8 @@ const unreadBytes = { most: 16 * 1024 * 1024, least: 16 * 1024 } as const
  */
 const workOf = (bodyBytes: number): number => 6 + bodyBytes / 1024
 export const refusalWork = 15
+/** Encoding and signing a long reply. */
+const replyWorkPerByte = 1 / 4_096
 
 /** Elements and fields in a body. Parsing them takes some 30 ms, or ten times as long if all are fields with different names. */
 const bodyValuesMax = 2 ** 17
@@ -139,7 +145,7 @@ export class Admission {
       return handler()
     }
     const handled = this.#unlessRefused(request, () =>
-      request.routeOptions.config.isScan ? this.#scan(request, run) : run(),
+      request.routeOptions.config.isScan ? this.scan(request, run) : run(),
     )
     this.#handlers.set(request, handled)
     return handled
@@ -156,7 +162,7 @@ export class Admission {
   }
 
   /** Runs a scan after the caller's earlier ones. One that nobody waits for any more is left out. */
-  #scan<T>(request: FastifyRequest, run: () => Promise<T>): Promise<T> {
+  scan<T>(request: FastifyRequest, run: () => Promise<T>): Promise<T> {
     const name = nameOf(request)
     return this.#scans.run(name, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
@@ -176,8 +182,10 @@ export class Admission {
    */
   sending(request: FastifyRequest, { raw }: FastifyReply, bytes: number): void {
     const { socket } = request.raw
-    if (bytes < unreadBytes.least || socket.destroyed) return
+    if (bytes < unreadBytes.least) return
     const name = nameOf(request)
+    this.#budgetOf(request).charge(name, bytes * replyWorkPerByte)
+    if (socket.destroyed) return
     const unread = this.#unread.get(name) ?? new Map<Socket, number>()
     let sum = [...unread.values()].reduce((total, each) => total + each, 0)
     for (const [earlier, earlierBytes] of unread) {

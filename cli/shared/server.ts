@@ -87,6 +87,7 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   const ajv = { customOptions: { ...httpServerOptions.ajv.customOptions, removeAdditional: false, coerceTypes: false } }
   const server = Fastify({ ...httpServerOptions, bodyLimit: bodyLimits.usual, ajv })
   const admission = new Admission(identity, checks, boundConnections(server.server))
+  server.decorate('scan', (request, run) => admission.scan(request, run))
   server.decorateRequest('caller', undefined)
   server.decorateRequest('signed', undefined)
   // Fastify's own parsers check no signatures

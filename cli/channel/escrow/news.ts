@@ -36,6 +36,8 @@ export interface NewsRequest {
   readonly wait: boolean
   /** Aborts when the caller hangs up. */
   readonly signal: AbortSignal
+  /** Reads a page at the caller's cost: a full one takes as long as fifty other requests. */
+  readonly inTurn?: (read: () => Promise<ChannelNewsPage>) => Promise<ChannelNewsPage>
 }
 
 export class ChannelNews {
@@ -57,13 +59,17 @@ export class ChannelNews {
   }
 
   /** Returns a party's news. Throws `rate_limited` if too many of its requests wait. */
-  async read(party: Uint8Array, { after, wait, signal }: NewsRequest): Promise<ChannelNewsPage> {
-    const page = await this.#page(party, after)
+  async read(
+    party: Uint8Array,
+    { after, wait, signal, inTurn = read => read() }: NewsRequest,
+  ): Promise<ChannelNewsPage> {
+    const read = () => inTurn(() => this.#page(party, after))
+    const page = await read()
     if (!wait || page.channels.length > 0) return page
-    return this.#wait(party, after, signal)
+    return this.#wait(party, read, signal)
   }
 
-  async #wait(party: Uint8Array, after: number, signal: AbortSignal): Promise<ChannelNewsPage> {
+  async #wait(party: Uint8Array, read: () => Promise<ChannelNewsPage>, signal: AbortSignal): Promise<ChannelNewsPage> {
     const name = toHex(party)
     const waiting = this.#waiting.get(name) ?? new Set()
     if (waiting.size >= waitersMax)
@@ -85,7 +91,7 @@ export class ChannelNews {
         const woken = new Promise<void>(resolve => {
           wake = resolve
         })
-        const page = await this.#page(party, after)
+        const page = await read()
         if (page.channels.length > 0 || isOver || signal.aborted || this.#isClosed) return page
         await woken
       }

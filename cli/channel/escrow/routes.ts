@@ -30,7 +30,8 @@ export function addChannelBookRoutes(
       reply.raw.once('close', () => hungUp.abort())
       const { after = '0', wait } = request.query
       const asked = { after: Number(after), wait: wait === '1', signal: hungUp.signal }
-      return newsToJson(await book.news(callerOf(request).facts.publicKey, asked))
+      const party = callerOf(request).facts.publicKey
+      return newsToJson(await book.news(party, { ...asked, inTurn: read => server.scan(request, read) }))
     },
   )
   server.get<{ Params: { channel: string } }>(
