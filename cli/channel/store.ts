@@ -60,6 +60,8 @@ export interface ChannelChange {
 const ownBytesMax = 4096
 const claimBytesMax = 256
 
+const unsettledKey = (channel: Digest): Uint8Array => actorKey(actorPrefixes.unsettledChannel, channel)
+
 export class ChannelStore {
   readonly database: Database
 
@@ -71,7 +73,8 @@ export class ChannelStore {
   create({ channel, terms, own, goods }: StoredChannel): Promise<void> {
     const value = new Writer(1024).bytes(own).fixed(encodeTerms(terms), encodeTerms(terms).length)
     if (goods) value.digest(goods)
-    return this.database.write([put(actorKey(actorPrefixes.channel, channel), value.finish())], { sync: true })
+    const rows = [put(actorKey(actorPrefixes.channel, channel), value.finish()), put(unsettledKey(channel))]
+    return this.database.write(rows, { sync: true })
   }
 
   channel(channel: Digest): StoredChannel | undefined {
@@ -84,7 +87,29 @@ export class ChannelStore {
   }
 
   channels(): Promise<Digest[]> {
-    return listRows(this.database, actorRange(actorPrefixes.channel), key => toHex(key.subarray(1, 33)))
+    return this.#listed('channel')
+  }
+
+  /** Returns the channels that are not settled. A client can add settled ones for nothing, so a start must not read those. */
+  async unsettled(): Promise<Digest[]> {
+    const listed = actorKey(actorPrefixes.unsettledListed)
+    if (!this.database.get(listed)) {
+      const found = (await this.channels()).filter(channel => this.certified(channel)?.status.state !== 'settled')
+      await this.database.write(
+        [...found.map(unsettledKey), listed].map(key => put(key)),
+        { sync: true },
+      )
+    }
+    return this.#listed('unsettledChannel')
+  }
+
+  /** Returns the channels in which there is evidence against the client. */
+  withMisconduct(): Promise<Digest[]> {
+    return this.#listed('channelMisconduct')
+  }
+
+  #listed(rows: keyof typeof actorPrefixes): Promise<Digest[]> {
+    return listRows(this.database, actorRange(actorPrefixes[rows]), key => toHex(key.subarray(1, 33)))
   }
 
   /** Writes everything in one synced write. */
@@ -130,7 +155,9 @@ export class ChannelStore {
 
   /** Deletes a channel that never opened. Its client may offer it again. */
   drop(channel: Digest): Promise<void> {
-    return this.database.write([drop(actorKey(actorPrefixes.channel, channel))], { sync: true })
+    return this.database.write([drop(actorKey(actorPrefixes.channel, channel)), drop(unsettledKey(channel))], {
+      sync: true,
+    })
   }
 
   /** Returns the channel's last certified status. */
@@ -143,7 +170,9 @@ export class ChannelStore {
 
   putCertified(channel: Digest, answer: RecordAnswer): Promise<void> {
     const key = actorKey(actorPrefixes.channelCertified, channel)
-    return this.database.write([put(key, encodeRecordAnswer(answer))], { sync: true })
+    const isSettled = decodeRecordVerdict(answer.recordLeaf).channel?.state === 'settled'
+    const ended = isSettled ? [drop(unsettledKey(channel))] : []
+    return this.database.write([put(key, encodeRecordAnswer(answer)), ...ended], { sync: true })
   }
 
   /** Returns the height up to which a relay has reported on channels. */

@@ -293,7 +293,7 @@ export class ChannelVendor {
   /** Resumes the channels that are open on the ledger, and lets clients in. */
   async start(): Promise<void> {
     const { store, host, stateOf } = this.#options
-    for (const channel of await store.channels()) if (isLive(stateOf(channel))) await this.#channel(channel)
+    for (const channel of await store.unsettled()) if (isLive(stateOf(channel))) await this.#channel(channel)
     this.#server = await createSessionServer({
       host,
       protocol: channelProtocol,

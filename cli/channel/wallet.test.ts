@@ -27,9 +27,11 @@ import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { toJson } from '../shared/output.ts'
+import { drop } from '../shared/rows.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { Budget } from '../shared/shares.ts'
+import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import * as timers from '../shared/timers.ts'
 import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { run, silentFor } from '../testing/in-process.ts'
@@ -548,6 +550,21 @@ describe('a channel of a wallet', () => {
         .toMatchObject({ here: { phase: 'closed', held: 8 } })
     },
   )
+
+  it('is not read at a start once it is settled, also in a store of an earlier version', async () => {
+    const pair = await Pair.start()
+    const settled = await pair.open()
+    await closeChannel(pair.whose, settled, { alone: false, wait: true })
+    await expect.poll(async () => (await pair.till.channels!.show(settled)).state).toBe('settled')
+    const open = await pair.open()
+    await pair.till.stop()
+    const store = await openChannelStore(pair.till.till.home)
+    onTestFinished(() => store.close())
+    expect(await store.unsettled()).toEqual([open])
+    const rows = [actorKey(actorPrefixes.unsettledListed), actorKey(actorPrefixes.unsettledChannel, open)]
+    await store.database.write(rows.map(drop), { sync: false })
+    expect(await store.unsettled()).toEqual([open])
+  })
 
   it('is served no more by a vendor that missed its revocation, and is claimed under its next key', async () => {
     const pair = await Pair.start()

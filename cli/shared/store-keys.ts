@@ -94,6 +94,8 @@ export const actorPrefixes = {
   channelCertified: 0x85, // channel (32) → the ledger's newest answer about it
   channelTold: 0x86, // name of a bank or auditor → height up to which it has reported on channels
   channelClient: 0x87, // public key (32) → fingerprint of the certificate with which that client last offered a channel
+  unsettledChannel: 0x88, // channel (32) → nothing; the ledger is not known to have settled it
+  unsettledListed: 0x89, // nothing → nothing; the rows above are complete, which they are not in stores of earlier versions
 
   authorityRecord: 0x70, // kind (1), number (8) → a membership or revocation record, and the ledger's answer to it
   authorityHeight: 0x71, // nothing → height up to which a follower of the ledger knows all of them

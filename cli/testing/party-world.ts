@@ -3,7 +3,6 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import { abandon } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -31,9 +30,9 @@ import { bodyLimits, callerOf, createServer } from '../shared/server.ts'
 import { answerEach } from '../shared/together.ts'
 import type { VendorChannels } from '../vendor/channels.ts'
 import { openVendorHome } from '../vendor/home.ts'
-import { openChannels } from '../vendor/serve.ts'
+import { openVendor } from '../vendor/serve.ts'
 import { createVendorServer } from '../vendor/service.ts'
-import { Till } from '../vendor/till.ts'
+import type { Till } from '../vendor/till.ts'
 import { openWalletHome } from '../wallet/home.ts'
 import { Wallet } from '../wallet/wallet.ts'
 import { identify, openAccount } from './bank.ts'
@@ -243,8 +242,7 @@ export class PartyWorld extends BankWorld {
   /** Starts a vendor with the certificate that its folder has. */
   async openTill(folder: string, database?: Database): Promise<ServedTill> {
     const home = openVendorHome(folder)
-    const till = await Till.open({ home, ...(database ? { database } : {}) })
-    const channels = await openChannels(home).catch(error => abandon(error, till))
+    const { till, channels } = await openVendor(home, database ? { database } : {})
     till.failed.catch(() => {})
     const checks = new CertificateChecks(home.roots)
     const server = createVendorServer(till, { identity: identityOf(home), checks }, channels)

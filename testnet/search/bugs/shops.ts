@@ -45,11 +45,7 @@ export const shopBugs: readonly PlantedBug[] = [
   bugInDeath(
     'open-sales-forgotten',
     'a till that starts does not go on with its open sales',
-    change(
-      till,
-      'for (const digest of await store.openSales()) till.#pursue',
-      'for (const digest of await store.openSales()) if (!BUG) till.#pursue',
-    ),
+    change(till, 'till.#pursue(store.sale(digest)!, true)', 'if (!BUG) till.#pursue(store.sale(digest)!, true)'),
   ),
   bugInDeath(
     'sale-not-written',
