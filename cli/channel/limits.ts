@@ -51,7 +51,7 @@ export const channelLimits = {
 } as const
 
 /** What requests cost a service, in signature checks: reading a BLS key, checking a quorum, hashing from a claim to its anchor. */
-export const channelWork = { offer: 50, opening: 10, claim: 20 } as const
+export const channelWork = { offer: 50, opening: 10, claim: 40 } as const
 
 interface Ending {
   readonly terms: { readonly expiry: number }
