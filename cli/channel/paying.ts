@@ -59,7 +59,7 @@ export interface Paid extends Progress {
 /** How long to wait at the end for units already paid for, in milliseconds. */
 const lastUnitsMs = 5_000
 
-/** How long a vendor may take to agree to a close, in milliseconds. */
+/** How long a vendor may take to agree to a close, or to serve the next unit before that, in milliseconds. */
 const agreementMs = 15_000
 
 /** How long a client that closes alone waits for each of the vendor's answers, in milliseconds. */
@@ -134,21 +134,21 @@ export async function closeWithVendor(
   signal: AbortSignal,
 ): Promise<ChannelClaim> {
   const { multiaddrs } = await channels.listening(channel)
-  const connection = await ChannelConnection.open(channels, channel, multiaddrs, {})
-  const timeout = deadline(agreementMs)
-  const silent = new Promise<never>((_, reject) => {
-    timeout.addEventListener('abort', () =>
-      reject(
-        new MupibError('timeout', 'the vendor does not answer', {
-          hint: 'mupib channel close --alone ends the channel without it; if this wallet is an old copy, let it expire',
-        }),
-      ),
-    )
-  })
+  const silent = withResolvers<never>()
+  const hint = 'mupib channel close --alone ends the channel without it; if this wallet is an old copy, let it expire'
+  const giveUp = (): void => silent.reject(new MupibError('timeout', 'the vendor does not answer', { hint }))
+  let timer: NodeJS.Timeout | undefined
+  const waitAnew = (): void => {
+    clearTimeout(timer)
+    timer = setTimeout(giveUp, agreementMs)
+  }
+  // a vendor first serves what was paid ahead, which takes a while with slow locks or a slow link
+  const connection = await ChannelConnection.open(channels, channel, multiaddrs, { onUnit: waitAnew })
   try {
-    return await unlessAborted(signal, Promise.race([connection.client.close(), silent]))
+    waitAnew()
+    return await unlessAborted(signal, Promise.race([connection.client.close(), silent.promise]))
   } finally {
-    await connection.stop()
+    await connection.stop().finally(() => clearTimeout(timer))
   }
 }
 

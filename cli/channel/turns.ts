@@ -6,8 +6,10 @@ import { TimeShares } from '../../node/p2p/time-shares.ts'
 /** How long somebody counts as a customer after it was last served, in milliseconds. */
 const presentMs = 10_000
 
-/** Longer pieces of work always count: between them, a newcomer would need many seconds even to connect. */
+/** Between longer pieces of work, a newcomer would need many seconds even to connect. */
 const longMs = 50
+/** So these count even for a client that is alone, which then gets three times its share. */
+const aloneFactor = 1 / 3
 
 /**
  * Lets channels take turns with each other and with everything else in the process. Turns alone would not be fair: one
@@ -24,7 +26,8 @@ export class Pace {
     const [latest, at] = [this.#latest, performance.now()]
     if (latest && latest.customer !== customer) this.#sharedUntil = latest.at + presentMs
     this.#latest = { customer, at }
-    if (at < this.#sharedUntil || workMs > longMs) this.#shares.charge(customer, workMs)
+    if (at < this.#sharedUntil) this.#shares.charge(customer, workMs)
+    else if (workMs > longMs) this.#shares.charge(customer, workMs * aloneFactor)
   }
 
   /** Waits until a customer's work so far is within its share, or for the signal. */
