@@ -557,6 +557,10 @@ describe('a channel of a wallet', () => {
     await closeChannel(pair.whose, settled, { alone: false, wait: true })
     await expect.poll(async () => (await pair.till.channels!.show(settled)).state).toBe('settled')
     const open = await pair.open()
+    const all = vi.spyOn(ChannelStore.prototype, 'channels')
+    onTestFinished(() => all.mockRestore())
+    await pair.restartTill()
+    expect(all).not.toHaveBeenCalled()
     await pair.till.stop()
     const store = await openChannelStore(pair.till.till.home)
     onTestFinished(() => store.close())
@@ -1028,6 +1032,19 @@ describe('a channel of a wallet', () => {
 
     vi.spyOn(home.members, 'isDead').mockImplementation(party => party === terms.bank)
     await expect(offer({ unit: 4n })).rejects.toMatchObject({ fields: { field: 'bank' } })
+  })
+
+  it('takes no room as an offer of a revoked client, but does at a revoked till', async () => {
+    const pair = await Pair.start()
+    const draft = await offering(pair)
+    const offer = async () => (await draft())()
+    for (let count = 0; count < 16; count++) await offer()
+    const { members, fingerprint } = pair.till.till.home
+    const isDead = vi.spyOn(members, 'isDead').mockImplementation(party => party === fingerprint)
+    await expect(offer()).rejects.toMatchObject({ code: 'rate_limited' })
+    const { fingerprint: client } = openWalletHome(pair.dir)
+    isDead.mockImplementation(party => party === client)
+    await offer()
   })
 
   it('is offered no more often by a client that sends its offers all at once', async () => {
