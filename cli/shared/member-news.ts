@@ -164,7 +164,8 @@ export class MemberNews {
 
   /** Keeps learning while the program runs. */
   follow(): void {
-    for (const source of this.#sources) this.#following.set(source.name, this.#follow(source))
+    for (const source of this.#sources)
+      if (!this.#following.has(source.name)) this.#following.set(source.name, this.#follow(source))
   }
 
   /** Follows one more bank from now on, until it has ended. */
