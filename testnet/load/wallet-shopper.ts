@@ -187,6 +187,7 @@ export class WalletShopper extends Shopper {
   #recover(): Promise<unknown> {
     this.#recovery ??= this.#withWallet(async wallet => {
       const recovered = await wallet.recover()
+      for (const { problem } of [recovered, ...recovered.outcomes]) if (problem) unlessBug(problem)
       if (wallet === this.wallet) this.#recovered = recovered
     })
       .catch(unlessBug)

@@ -1,14 +1,45 @@
 // Simulations find planted bugs: a check counts only if it can fail. `mupib search system --bugs` looks for all.
+import { spawnSync } from 'node:child_process'
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { manifestSchema } from '../experiments/manifest.ts'
-import { noBug, plantedBugNamed } from './planted-bugs.ts'
+import { inScratch } from '../shared/scratch.ts'
+import { consensusBugs } from './consensus/bugs.ts'
+import { noBug, plantedBugNamed, plantedBugs } from './planted-bugs.ts'
 import { runChecked, runWholeSchedule } from './whole-system.ts'
+
+const root = fileURLToPath(new URL('../..', import.meta.url))
 
 // all bugs are built in for it: their patches fit
 test('a random schedule of the whole system finds a planted bug', { timeout: 120_000 }, async () => {
   const { violations } = await runWholeSchedule(101, { bug: plantedBugNamed('duplicate-accepted') })
   expect(violations.map(({ invariant }) => invariant)).toContain('I2')
 })
+
+// A patch that names a variable which is gone still fits, and its ReferenceError passes for the bug being found.
+test.for([
+  ['system', plantedBugs],
+  ['consensus', consensusBugs],
+] as const)('the bugs of %s use only names that exist', { timeout: 120_000 }, ([, bugs]) =>
+  inScratch('patched', async folder => {
+    for (const name of ['proto', 'consensus', 'node', 'cli', 'package.json', 'tsconfig.json'])
+      fs.cpSync(join(root, name), join(folder, name), { recursive: true })
+    fs.symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+    const patches = bugs.flatMap(({ patches }) => patches)
+    for (const { file, find, replace } of patches) {
+      const source = fs.readFileSync(join(folder, file), 'utf8')
+      fs.writeFileSync(join(folder, file), source.split(find).join(replace.replaceAll('BUG', 'Boolean()')))
+    }
+    const files = [...new Set(patches.map(({ file }) => file))]
+    fs.writeFileSync(join(folder, 'patched.json'), JSON.stringify({ extends: './tsconfig.json', include: files }))
+    const tsc = join(root, 'node_modules/.bin/tsc')
+    const { stdout, error } = spawnSync(tsc, ['-p', 'patched.json'], { cwd: folder, encoding: 'utf8' })
+    // unknown names and properties, and a broken project
+    expect([error, stdout.match(/.*error TS(2304|2339|2551|2552|5\d{3}|18003):.*/g)]).toEqual([undefined, null])
+  }),
+)
 
 interface Case {
   readonly bug: string

@@ -135,7 +135,7 @@ export const shopBugs: readonly PlantedBug[] = [
     change(
       'cli/wallet/orders.ts',
       'if (time === undefined) continue',
-      'if (time === undefined || (!forgotten && BUG)) continue',
+      'if (time === undefined || (!isReplayed && BUG)) continue',
     ),
   ),
   bug(
