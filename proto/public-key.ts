@@ -12,7 +12,8 @@ export function publicKeyFault(publicKey: Uint8Array): string | undefined {
   if (sodium?.crypto_core_ed25519_is_valid_point(publicKey)) return undefined
   try {
     const point = ed25519.Point.fromBytes(publicKey)
-    if (!point.isSmallOrder() && point.isTorsionFree()) return undefined
+    // not a second time: it takes milliseconds, and any stranger can show a certificate with such a key
+    if (!sodium && !point.isSmallOrder() && point.isTorsionFree()) return undefined
   } catch {
     return 'the canonical encoding of a point on Ed25519'
   }

@@ -96,6 +96,8 @@ interface Parsed {
 
 /** Header lines at which a request is refused. A browser behind a proxy sends some thirty. */
 const headersMax = 100
+/** Several times as long as any of our paths. */
+const urlCharsMax = 2_048
 
 /** Makes Node's parser stop with an error; the caller gets status 400, and the connection is closed. */
 const stopParsing = -1
@@ -112,6 +114,8 @@ function takePlainRequests(socket: Socket & Parsed): void {
     if (socket._httpMessage) socket.destroy()
     // Node hides further headers from us, yet obeys them.
     if (request.rawHeaders.length >= 2 * headersMax) return stopParsing
+    // The router parses a query before anybody is charged.
+    if (request.url!.length > urlCharsMax) return stopParsing
     // Each chunk takes a buffer of its own, even for one byte. Other expectations Node would answer by itself.
     const { 'transfer-encoding': encoding, expect = '100-continue' } = request.headers
     if (socket.destroyed || encoding !== undefined || expect.toLowerCase() !== '100-continue') return stopParsing
