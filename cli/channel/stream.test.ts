@@ -211,6 +211,21 @@ describe('a channel over streams', () => {
     expect(world.served).toEqual([1, 2, 3, 1, 2, 3])
   })
 
+  it('reads all units of a turn at once, so that a busy till soon comes to the next', async () => {
+    const reading: (() => void)[] = []
+    const world = await ready({}, 8)
+    await world.pay(3)
+    await world.client.stop()
+    await world.crashVendor()
+    Object.assign(world.options, { deliver: () => new Promise(end => reading.push(() => end(new Uint8Array(1)))) })
+    await world.startVendor()
+    const start = world.vendorStore.payment(world.channel, 0)!
+    const hello: ClientMessage = { type: 'hello', channel: world.channel, start, made: 3, served: 0 }
+    await world.sendUntilCut([hello, hello])
+    await expect.poll(() => reading.length).toBe(3)
+    for (const end of reading) end()
+  })
+
   it('never keeps its vendor busy with more than a few slow locks at once', async () => {
     const together: number[] = []
     const step: typeof stepVendor = (context, state, event) => {

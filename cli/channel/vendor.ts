@@ -170,7 +170,16 @@ class VendorChannel {
 
   async #carryOut(effects: readonly VendorEffect[]): Promise<void> {
     await this.#persist(effects)
-    for (const effect of effects) await this.#perform(effect)
+    // all at once: each read takes a round of the event loop, and a close that must be contested waits for this turn
+    for (const next of await Promise.all(effects.map(effect => this.#delivered(effect))))
+      for (const effect of next.type === 'delivered' ? this.#step(next) : [next]) this.#perform(effect)
+  }
+
+  /** Returns the event that a unit is at hand, or any other effect as it is. */
+  async #delivered(effect: VendorEffect): Promise<VendorEffect | Extract<VendorEvent, { type: 'delivered' }>> {
+    if (effect.type !== 'serve') return effect
+    const { index, item } = effect
+    return { type: 'delivered', index, content: await this.#options.deliver(this.#context.channel, index, item) }
   }
 
   /** Joins consecutive payments into one event. From a `hello` on, its stream is the one in use. */
@@ -228,18 +237,12 @@ class VendorChannel {
     if (phase !== 'open' && !claim) this.#options.onNoClaim?.(this.#context.channel)
   }
 
-  async #perform(effect: VendorEffect): Promise<void> {
+  #perform(effect: VendorEffect): void {
     const { channel } = this.#context
     switch (effect.type) {
       case 'send':
         this.#link?.send(encodeMessage(effect.message))
         return
-      case 'serve': {
-        const { index, item } = effect
-        const content = await this.#options.deliver(channel, index, item)
-        for (const next of this.#step({ type: 'delivered', index, content })) await this.#perform(next)
-        return
-      }
       case 'claim':
         this.#options.onClaim(channel, effect.claim)
         return
@@ -249,6 +252,7 @@ class VendorChannel {
       case 'locks_wait':
         this.#waitForLocks()
         return
+      case 'serve':
       case 'persist':
     }
   }
@@ -390,7 +394,9 @@ export class ChannelVendor {
       }
       state.channel = await this.#channel(message.channel)
     }
-    if (state.channel) await state.channel.push({ link, message })
-    else answer({ type: 'refused', index: 0, reason: 'unknown_channel' })
+    if (state.channel) return state.channel.push({ link, message })
+    answer({ type: 'refused', index: 0, reason: 'unknown_channel' })
+    // or such frames would be read without a pause
+    await new Promise(resolve => setImmediate(resolve))
   }
 }
