@@ -36,6 +36,8 @@ export interface Finding {
 
 /** Findings of one kind kept about one party. With one count for all kinds, those that prove nothing would hide others. */
 const perPartyMax = 1_000
+/** A longer finding counts as several, because each listing reads them all. */
+const usualLength = 8 * 1024
 
 /** Returns a stored payment as it was presented, to show it to others. */
 export const presentedMaterial = (kept: KeptPayment): Record<string, unknown> => ({
@@ -83,10 +85,10 @@ export class Findings {
   }
 
   #keep(party: string, finding: Finding): Change {
-    const count = (this.#counts.get(party) ?? 0) + 1
-    if (count > perPartyMax) return { operations: [] }
-    this.#counts.set(party, count)
+    const count = this.#counts.get(party) ?? 0
+    if (count >= perPartyMax) return { operations: [] }
     const content = toJson(finding)
+    this.#counts.set(party, count + Math.ceil(content.length / usualLength))
     this.#context.log({ kind: 'finding', finding: finding.kind, payload: finding.payload, faults: finding.faults })
     const value = new TextEncoder().encode(toJson({ time: isoTime(Date.now()), finding }))
     return { operations: [put(actorKey(actorPrefixes.finding, sha256Hex(Buffer.from(content))), value)] }

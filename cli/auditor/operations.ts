@@ -12,7 +12,7 @@ import { readJson } from '../shared/files.ts'
 import { ownService } from '../shared/http.ts'
 import { certificateBytes } from '../shared/identity.ts'
 import { type Json, type Output, plain } from '../shared/output.ts'
-import { checkDigest, userPaymentFromJson } from '../shared/payment.ts'
+import { checkDigest, fieldsOfPayment, userPaymentFromJson } from '../shared/payment.ts'
 import type { AuditPosition } from './audit.ts'
 import type { Auditor } from './auditor.ts'
 import type { SignedAuthorization } from './authorizations.ts'
@@ -50,7 +50,7 @@ export function toldJson(auditor: Auditor, authorization: SignedAuthorization): 
 
 /** Reads the body of `POST /payments`. Throws `bad_input`, `malformed`, `bad_certificate`. */
 export function presentedOf(auditor: Auditor, body: unknown): Presented {
-  const { presentation, authorization, transfer, ...given } = (body ?? {}) as Json
+  const { presentation, authorization, transfer, ...given } = fieldsOfPayment(body)
   const payment = userPaymentFromJson(given, auditor.home.network)
   return {
     ...payment,

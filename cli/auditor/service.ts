@@ -7,6 +7,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { channelToJson } from '../channel/escrow/json.ts'
 import { addChannelBookRoutes, callerKey } from '../channel/escrow/routes.ts'
 import { channelSchemas } from '../channel/escrow/schemas.ts'
+import { channelWork } from '../channel/limits.ts'
 import { FieldReader } from '../shared/config.ts'
 import { addMemberRoute } from '../shared/member-routes.ts'
 import { checkDigest, presentedFromJson } from '../shared/payment.ts'
@@ -66,7 +67,7 @@ function addPartyRoutes(server: FastifyInstance, auditor: Auditor, operations: A
       }),
   )
   // tells a wallet whether its store is an old copy, before it signs anything
-  server.get('/payments/newest', { config: { access: ['user'] } }, async request => ({
+  server.get('/payments/newest', { config: { access: ['user'], isScan: true } }, async request => ({
     payment: await intake.newestOf(callerOf(request).facts.publicKey),
   }))
   server.get<ByDigest>('/payments/:digest', { config: { access: ['vendor', 'user'] } }, async request => {
@@ -105,7 +106,11 @@ function addChannelRoutes(server: FastifyInstance, { channels, home }: Auditor):
   const access = ['user', 'vendor', 'bank', 'auditor', 'self'] as const
   server.post<{ Body: Record<'terms' | 'client' | 'vendor' | 'bank', string> }>(
     '/channels',
-    { config: { access }, schema: channelSchemas.carryOpening, bodyLimit: bodyLimits.payment },
+    {
+      config: { access, work: () => channelWork.offer },
+      schema: channelSchemas.carryOpening,
+      bodyLimit: bodyLimits.payment,
+    },
     async request => {
       const { body } = request
       const [client, vendor, bank] = [bytesOfHex(body.client), bytesOfHex(body.vendor), bytesOfHex(body.bank)]

@@ -283,11 +283,6 @@ export class Bank {
     return { order, ...this.handOut(publication, { holder: request.holder, order }) }
   }
 
-  /** Returns whether a holder has paid for this order. */
-  hasOrder(holder: Uint8Array, order: string): boolean {
-    return this.#context.tokens.order(toHex(holder), order) !== undefined
-  }
-
   /**
    * Returns a holder's orders that were not refused and whose tokens have not expired, for a wallet that has lost
    * them.

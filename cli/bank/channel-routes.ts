@@ -6,6 +6,7 @@ import { decodeTerms } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { channelToJson } from '../channel/escrow/json.ts'
 import { addChannelBookRoutes } from '../channel/escrow/routes.ts'
+import { channelWork } from '../channel/limits.ts'
 import { bodyLimits, callerOf } from '../shared/server.ts'
 import { partyRoles } from './account-store.ts'
 import type { Bank } from './bank.ts'
@@ -22,7 +23,7 @@ export function addChannelRoutes(server: FastifyInstance, bank: Bank): void {
   const parties = { access: [...partyRoles, 'self'] } as const
   server.post<{ Body: { terms: string; client: string; vendor: string } }>(
     '/channels',
-    { config: { access: ['user'] }, schema: openChannel, bodyLimit: bodyLimits.payment },
+    { config: { access: ['user'], work: () => channelWork.offer }, schema: openChannel, bodyLimit: bodyLimits.payment },
     async request => {
       const terms = decodeTerms(fromHex(request.body.terms))
       if (!bytesEqual(terms.client, callerOf(request).facts.publicKey))

@@ -2,7 +2,6 @@
 import swagger from '@fastify/swagger'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { bytesEqual, bytesOfHex, fromHex } from '../../proto/bytes.ts'
-import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
@@ -34,17 +33,15 @@ const publicationWork = 100
 
 /** Cost of requests beyond their bytes, in signature checks; signing takes half as long. */
 const workOf = {
-  /** A new order is limited by its price. A repeated one is free, and may share a publication with large ones. */
-  withdrawal:
-    (bank: Bank) =>
-    (body: unknown, { facts }: Certificate): number => {
-      const { order, count } = body as { order: string; count: number }
-      return count / 2 + (bank.hasOrder(facts.publicKey, order) ? publicationWork : 0)
-    },
+  /** A new order has a publication made. A repeated one may share its publication with large ones. */
+  withdrawal: (body: unknown): number => (body as { count: number }).count / 2 + publicationWork,
   return: (body: unknown): number => {
     const { groups, payment } = body as { groups: readonly unknown[]; payment: { tokens: readonly unknown[] } }
     return payment.tokens.length + groups.length * publicationWork
   },
+  /** The holder's signature is checked for each payment, which takes some 300 characters. */
+  redemption: (body: unknown): number =>
+    (body as { answers: readonly string[] }).answers.reduce((sum, { length }) => sum + length / 300, 0),
   transfer: (body: unknown): number => (body as { transfers: readonly unknown[] }).transfers.length,
 } as const
 
@@ -112,7 +109,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   )
   server.post<{ Body: { order: string; count: number } }>(
     '/withdrawals',
-    { config: { access: ['user'], work: workOf.withdrawal(bank) }, schema: withdrawal },
+    { config: { access: ['user'], work: workOf.withdrawal }, schema: withdrawal },
     async request => {
       const handed = await bank.issueFinal({ ...request.body, holder: holderOf(request) })
       return { order: handed.order, ...handedOutToJson(handed), balance: bank.account(accountOf(request)).balance }
@@ -154,7 +151,11 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   )
   server.post<{ Body: { answers: readonly string[] } }>(
     '/redemptions',
-    { config: { access: ['auditor', 'self'] }, schema: redemption, bodyLimit: bodyLimits.batch },
+    {
+      config: { access: ['auditor', 'self'], work: workOf.redemption },
+      schema: redemption,
+      bodyLimit: bodyLimits.batch,
+    },
     request => bank.redeem(request.body.answers.map(fromHex), isOwn(request, bank) ? 'operator' : callerOf(request)),
   )
   server.post<{ Body: { transfers: readonly StatementJson[] } }>(

@@ -2,17 +2,19 @@
 // only itself.
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { until } from '../../node/testing/p2p.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { identify } from '../testing/bank.ts'
+import { Admission } from './admission.ts'
 import { exchange } from './exchange.ts'
 import { type Peer, signedCall } from './http.ts'
 import { CertificateChecks, certificateToText, type Identity } from './identity.ts'
 import { Members } from './members.ts'
+import { fieldsOfPayment } from './payment.ts'
 import { bodyLimits, createServer } from './server.ts'
 import { type PartyName, signRequest } from './signed-http.ts'
 import { workOfEach } from './together.ts'
@@ -165,6 +167,19 @@ describe('a service', () => {
     expect(await announce({ ...mallory, key: bob.key }, 1_000)).toBe('bad_signature')
     expect(await announce(mallory, 1_000, { role: 'bank', name: 'other-bank' })).toBe('bad_signature')
     expect(await announce(mallory, bodyLimits.batch + 1)).toBe('too_large')
+  })
+
+  it('times the parsing of a long body, and reads no long address', async () => {
+    const scan = vi.spyOn(Admission.prototype, 'scan')
+    onTestFinished(() => scan.mockRestore())
+    for (const length of [10, 20_000]) await ask(bob, 'POST', '/orders', { text: 'x'.repeat(length) })
+    expect(scan).toHaveBeenCalledOnce()
+    expect(await recorded(bob, 'GET', `/status?${'a&'.repeat(2_000)}`)()).toBe(400)
+  })
+
+  it('takes no payment apart that is a text, or has many fields', () => {
+    for (const value of ['x'.repeat(100), { ...Array(100).fill(0) }])
+      expect(() => fieldsOfPayment(value)).toThrow(expect.objectContaining({ code: 'bad_input' }))
   })
 
   it('takes small bodies unless a route asks for more', async () => {

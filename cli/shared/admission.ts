@@ -70,6 +70,9 @@ const replyWorkPerByte = 1 / 4_096
 /** Elements and fields in a body. Parsing them takes some 30 ms, or ten times as long if all are fields with different names. */
 const bodyValuesMax = 2 ** 17
 
+/** Longer bodies are parsed as a scan, because their bytes do not tell how long that takes. */
+const untimedBodyBytes = 16 * 1024
+
 /** When to try again, in milliseconds; what is in use now may be free by then. */
 const retryAfterMs = 1_000
 
@@ -289,7 +292,8 @@ export async function readBody(request: FastifyRequest, payload: IncomingMessage
   checkBody(signed, body.subarray(0, length))
   request.signed = signed
   try {
-    return parseBounded(body, bodyValuesMax)
+    const parse = async (): Promise<unknown> => parseBounded(body, bodyValuesMax)
+    return await (length > untimedBodyBytes ? request.server.scan(request, parse) : parse())
   } catch (error) {
     if (error instanceof MupibError) throw error
     throw new MupibError('bad_input', `the body is not JSON: ${(error as Error).message}`)

@@ -210,6 +210,16 @@ export function claimedTokens(body: unknown): number {
   return Array.isArray(payment?.tokens) ? Math.min(payment.tokens.length, limits.blockTokens) : 0
 }
 
+/** More than any payment in JSON has. */
+const paymentFieldsMax = 16
+
+/** Returns a payment in JSON if it is cheap to take apart: `...rest` copies every field, or every character of a text. */
+export function fieldsOfPayment(value: unknown, where = 'payment', code: ErrorCode = 'bad_input') {
+  if (new FieldReader(value ?? {}, where, code).names().length > paymentFieldsMax)
+    throw new MupibError(code, `${where}: too many fields`)
+  return (value ?? {}) as Record<string, unknown>
+}
+
 /** Reads what `userPaymentToJson` returned. Throws the given code with the field, and `bad_certificate`. */
 export function userPaymentFromJson(
   value: unknown,
@@ -217,7 +227,7 @@ export function userPaymentFromJson(
   where = 'payment',
   code: ErrorCode = 'bad_input',
 ): UserPayment {
-  const { certificate, ...presented } = (value ?? {}) as Record<string, unknown>
+  const { certificate, ...presented } = fieldsOfPayment(value, where, code)
   if (typeof certificate !== 'string')
     throw new MupibError(code, `${where}: certificate must be the base64 of the user's`, { field: 'certificate' })
   return { certificate: certificateBytes(certificate), payment: presentedFromJson(presented, network, where, code) }
