@@ -9,8 +9,8 @@ export const channelLimits = {
   contentBytes: 64 * KiB,
   /** Bytes of one frame. */
   frameBytes: 64 * KiB + 512,
-  /** Bytes that may wait for the peer; above that, the stream is cut. */
-  queueBytes: 4 * KiB * KiB,
+  /** Bytes that may wait for the peer; above that, the stream is cut. All units that may be `ahead` have to fit. */
+  queueBytes: 5 * KiB * KiB,
   /**
    * Most payments that a client may make before they are served. This many units are at risk, and this many are
    * delivered again to a client that reconnects without them.

@@ -226,6 +226,17 @@ describe('a channel over streams', () => {
     for (const end of reading) end()
   })
 
+  it('delivers as many of the largest units at once as a client may pay ahead', async () => {
+    const { ahead, contentBytes } = channelLimits
+    const world = await ready({ deliver: () => new Uint8Array(contentBytes) }, ahead)
+    await world.pay(ahead)
+    await world.crashClient()
+    // its store says that none has arrived, so all come again
+    await world.startClient(ahead)
+    expect(world.client.served).toBe(0)
+    await expect.poll(() => world.client.served, { timeout: 10_000 }).toBe(ahead)
+  })
+
   it('never keeps its vendor busy with more than a few slow locks at once', async () => {
     const together: number[] = []
     const step: typeof stepVendor = (context, state, event) => {
