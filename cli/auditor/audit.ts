@@ -177,12 +177,10 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
   const { money, store } = auditor.context
   const faults: string[] = []
   const rows: SettledRow[] = []
-  let sound = 0
   for await (const { payload, vendor, vendorName, worth, transfer } of money.settlements(after)) {
     if (store.payments.authorization(payload)?.statement.answer !== 'approved')
       faults.push(`payment ${payload} is not delivered`)
     else if (vendorName !== '' && !store.payments.presented(payload)) faults.push(`payment ${payload} is not kept`)
-    else sound += 1
     rows.push({
       payload,
       vendor,
@@ -197,7 +195,9 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
   // read last, or a transfer that was ordered meanwhile would count as paid
   const open = new Set((await money.openTransfers()).values())
   return {
-    checks: [checkOf('every settled payment was approved, and is kept', rows.length, sound, faults)],
+    checks: [
+      checkOf('every settled payment was approved, and is kept', rows.length, rows.length - faults.length, faults),
+    ],
     settlements: rows.map(row => (open.has(row.payload) ? { ...row, state: 'open' } : row)),
     next: rows.length === rowsMax ? { of: 'settlements', after: rows.at(-1)!.payload } : { of: 'dues' },
   }

@@ -64,9 +64,6 @@ export interface Listening {
   readonly certificate: Digest | undefined
 }
 
-const revokedVendor = (): MupibError =>
-  new MupibError('certificate_dead', 'the vendor was revoked', { hint: 'mupib channel close --alone' })
-
 const defaultPayments = 1_000
 /** Refusals after which nobody can ever open the channel, because neither bank nor vendor has signed it. */
 export const neverOpened: readonly ErrorCode[] = [
@@ -245,7 +242,8 @@ export class WalletChannels {
   /** Asks for news, and throws `certificate_dead` if a vendor's certificate was revoked: a thief's till goes on serving. */
   async checkVendor(certificate: Digest | undefined): Promise<void> {
     await this.#news.refresh()
-    if (certificate !== undefined && this.home.members.isRevoked(certificate)) throw revokedVendor()
+    if (certificate !== undefined && this.home.members.isRevoked(certificate))
+      throw new MupibError('certificate_dead', 'the vendor was revoked', { hint: 'mupib channel close --alone' })
   }
 
   /** Throws `not_found`. */
