@@ -1,5 +1,6 @@
 // Which requests a service accepts, seen from outside: it refuses before it reads a body, and a greedy caller delays
 // only itself.
+import { once } from 'node:events'
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -9,7 +10,6 @@ import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { identify } from '../testing/bank.ts'
-import { Admission } from './admission.ts'
 import { exchange } from './exchange.ts'
 import { type Peer, signedCall } from './http.ts'
 import { CertificateChecks, certificateToText, type Identity } from './identity.ts'
@@ -38,10 +38,11 @@ beforeEach(async () => {
   members = new Members(net.genesis)
   server = createServer({ identity: operator, checks: new CertificateChecks(operator.roots, members) })
   const ofUsers = { access: ['user'] } as const
+  const inVain = (): Promise<never> => Promise.reject(new MupibError('bad_input', 'in vain'))
   server.get('/status', { config: { access: 'anyone' } }, () => ({ state: 'running' }))
   server.post('/orders', { config: ofUsers, bodyLimit: bodyLimits.batch }, request => request.body)
   server.post('/notes', { config: ofUsers }, request => request.body)
-  server.get('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, () => ({}))
+  server.post('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, inVain)
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
   server.get('/statement', { config: ofUsers }, () => ({ text: 'x'.repeat(17 * 1024 * 1024) }))
   server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
@@ -54,6 +55,15 @@ beforeEach(async () => {
     throw new MupibError('insufficient_funds', 'not yet')
   })
   server.post('/never', { config: ofUsers }, () => Promise.reject(new MupibError('conflict', 'never')))
+  /** Stands for two seconds of computing, a few promises away from where the request was let through. */
+  const toil = async (): Promise<never> => {
+    for (let step = 0; step < 5; step++) await Promise.resolve()
+    vi.advanceTimersByTime(2_000)
+    return inVain()
+  }
+  server.post('/toil/handler', { config: ofUsers }, toil)
+  server.post('/toil/body', { config: ofUsers, preValidation: toil }, () => ({}))
+  server.post('/toil/paid', { config: { ...ofUsers, work: () => 20_000 } }, toil)
   bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'bank', role: 'bank' }
 })
 
@@ -169,11 +179,7 @@ describe('a service', () => {
     expect(await announce(mallory, bodyLimits.batch + 1)).toBe('too_large')
   })
 
-  it('times the parsing of a long body, and reads no long address', async () => {
-    const scan = vi.spyOn(Admission.prototype, 'scan')
-    onTestFinished(() => scan.mockRestore())
-    for (const length of [10, 20_000]) await ask(bob, 'POST', '/orders', { text: 'x'.repeat(length) })
-    expect(scan).toHaveBeenCalledOnce()
+  it('reads no long address', async () => {
     expect(await recorded(bob, 'GET', `/status?${'a&'.repeat(2_000)}`)()).toBe(400)
   })
 
@@ -258,20 +264,24 @@ describe('a service', () => {
     await Promise.all(strangers)
   })
 
-  it('has a caller wait that wants more than its share of the work, and nobody else', async () => {
+  it.each([
+    ['by the estimate of its route', ['/proofs', '/proofs']],
+    ['in a handler that has no estimate', ['/toil/handler']],
+    ['before the handler', ['/toil/body']],
+    ['at once, having paid before', ['/toil/paid']],
+  ])('has a caller wait that has used more than its share %s, and nobody else', async (_, paths) => {
     const order: string[] = []
-    const prove = async (identity: Identity, name: string): Promise<void> => {
-      await ask(identity, 'GET', '/proofs', undefined, 20_000)
-      order.push(name)
-    }
     // shares grow back within a second, and a busy machine may take longer
     vi.useFakeTimers({ toFake: ['performance'] })
-    await prove(mallory, 'first')
-    await prove(mallory, 'second')
-    const third = prove(mallory, 'third')
-    await prove(bob, 'bob')
-    vi.useRealTimers()
-    await third
-    expect(order).toEqual(['first', 'second', 'bob', 'third'])
+    onTestFinished(() => void vi.useRealTimers())
+    for (const path of paths) await expect(ask(mallory, 'POST', path, {}, 20_000)).rejects.toThrow('in vain')
+    const arrived = once(server.server, 'request')
+    const next = ask(mallory, 'GET', '/status', undefined, 20_000).then(() => order.push('mallory'))
+    await arrived
+    await ask(bob, 'POST', '/notes', {}, 20_000)
+    order.push('bob')
+    vi.advanceTimersByTime(5_000)
+    await next
+    expect(order).toEqual(['bob', 'mallory'])
   })
 })

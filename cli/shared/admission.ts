@@ -12,7 +12,7 @@ import type { Role } from '../../proto/records.ts'
 import { parseBounded } from './bounded-json.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { Refusals } from './refusals.ts'
-import { Budget, SharedClock, Shares } from './shares.ts'
+import { Budget, SharedClock, Shares, Stopwatch } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
 
 /**
@@ -24,7 +24,7 @@ export type Access = readonly (Role | 'self')[] | 'anyone'
 declare module 'fastify' {
   interface FastifyContextConfig {
     access?: Access
-    /** Returns what a request costs besides its bytes, in units of `capacity.work`. */
+    /** Returns what a request costs besides its bytes, in units of `capacity.work`. Needed for work after a wait, which is not timed. */
     work?: (body: unknown, caller: Certificate) => number
     /** Its cost depends on what is stored. Each caller runs one such request at a time, and pays for its duration, so it must not wait for others. */
     isScan?: boolean
@@ -70,8 +70,7 @@ const replyWorkPerByte = 1 / 4_096
 /** Elements and fields in a body. Parsing them takes some 30 ms, or ten times as long if all are fields with different names. */
 const bodyValuesMax = 2 ** 17
 
-/** Longer bodies are parsed as a scan, because their bytes do not tell how long that takes. */
-const untimedBodyBytes = 16 * 1024
+const workIn = (ms: number): number => (ms * capacity.work) / 1_000
 
 /** When to try again, in milliseconds; what is in use now may be free by then. */
 const retryAfterMs = 1_000
@@ -97,6 +96,9 @@ export class Admission {
   readonly #bodyBytes = new Shares(capacity.bodyBytes, modest.bodyBytes)
   readonly #unread = new Map<string, Map<Socket, number>>()
   readonly #scanClock = new SharedClock()
+  readonly #stopwatch = new Stopwatch()
+  /** Units that each request has paid in advance and not used yet. */
+  readonly #paid = new WeakMap<FastifyRequest, number>()
   readonly #copies = new TurnOfEach<string>()
   readonly #refusals = new Refusals()
   readonly #handlers = new WeakMap<FastifyRequest, Promise<unknown>>()
@@ -133,23 +135,36 @@ export class Admission {
     }
   }
 
-  /** Waits until the caller is entitled to the request's cost besides its bytes. */
-  async admitWork(request: FastifyRequest): Promise<void> {
-    const { routeOptions, caller, body } = request
-    const { work } = routeOptions.config
-    if (work && caller) await this.#turn(request, work(body, caller))
+  /**
+   * Reads the body of an admitted request, checks it against its signature, and parses it in its caller's turn. Throws
+   * `bad_signature`, `too_large`, `bad_input`.
+   */
+  async parse(request: FastifyRequest, payload: IncomingMessage): Promise<unknown> {
+    const body = await readBody(request, payload)
+    await this.#turn(request, 0)
+    try {
+      return parseBounded(body, bodyValuesMax)
+    } catch (error) {
+      if (error instanceof MupibError) throw error
+      throw new MupibError('bad_input', `the body is not JSON: ${(error as Error).message}`)
+    }
   }
 
-  /** Runs a request's handler. Its caller's share stays taken until that ends, even if the caller hangs up. */
+  /**
+   * Runs a request's handler in its caller's turn. The caller's share stays taken until that ends, even if it hangs up.
+   */
   handle<T>(request: FastifyRequest, handler: () => Promise<T>): Promise<T> {
+    const { routeOptions, caller, body } = request
+    const { work, isScan } = routeOptions.config
     const run = async (): Promise<T> => {
       // its caller decides how long a request waits for its body or its turn, and may have been revoked meanwhile
-      if (request.caller) this.#checks.checkAlive(request.caller)
+      if (caller) this.#checks.checkAlive(caller)
       return handler()
     }
-    const handled = this.#unlessRefused(request, () =>
-      request.routeOptions.config.isScan ? this.scan(request, run) : run(),
-    )
+    const handled = this.#unlessRefused(request, async () => {
+      await this.#turn(request, (caller && work?.(body, caller)) ?? 0)
+      return isScan ? this.scan(request, run) : run()
+    })
     this.#handlers.set(request, handled)
     return handled
   }
@@ -170,11 +185,12 @@ export class Admission {
     return this.#scans.run(name, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
       await this.#turn(request, 0)
+      this.#stopwatch.stop()
       const begun = this.#scanClock.change(1)
       try {
         return await run()
       } finally {
-        this.#budgetOf(request).charge(name, ((this.#scanClock.change(-1) - begun) * capacity.work) / 1_000)
+        this.#budgetOf(request).charge(name, workIn(this.#scanClock.change(-1) - begun))
       }
     })
   }
@@ -235,19 +251,30 @@ export class Admission {
     return caller ? this.#work : this.#strangersWork
   }
 
-  /** Waits for the caller's turn. Whoever floods the service waits for itself. */
+  /**
+   * Waits for the caller's turn. Whoever floods the service waits for itself. What follows is timed, and charged if it
+   * takes longer than was paid for: no estimate foresees every input.
+   */
   async #turn(
     request: FastifyRequest,
     units: number,
     budget = this.#budgetOf(request),
     name = nameOf(request),
   ): Promise<void> {
+    this.#stopwatch.stop()
     for (;;) {
       const waitMs = budget.spend(name, units, performance.now())
-      if (waitMs === 0) return
+      if (waitMs === 0) break
       await pause(waitMs, undefined, { ref: false })
       if (request.raw.socket.destroyed) throw hungUp()
     }
+    const paid = (this.#paid.get(request) ?? 0) + units
+    this.#stopwatch.start(ms => {
+      // the budget has forgotten a part of the advance meanwhile
+      const left = paid * Math.exp(-ms / capacity.workMemoryMs) - workIn(ms)
+      if (left < 0) budget.charge(name, -left)
+      this.#paid.set(request, Math.max(0, left))
+    })
   }
 
   /** Reserves part of the caller's share of requests and memory until the reply is sent and the handler has ended. */
@@ -273,11 +300,7 @@ export class Admission {
   }
 }
 
-/**
- * Reads the body of an admitted request, checks it against its signature, and parses it. Throws `bad_signature`,
- * `too_large`, `bad_input`.
- */
-export async function readBody(request: FastifyRequest, payload: IncomingMessage): Promise<unknown> {
+async function readBody(request: FastifyRequest, payload: IncomingMessage): Promise<Buffer> {
   const signed = request.signed!
   // the refusal of a body that the caller did not send must not pass for the answer to the one that it sent
   request.signed = undefined
@@ -291,11 +314,5 @@ export async function readBody(request: FastifyRequest, payload: IncomingMessage
   await new Promise((resolve, reject) => payload.once('end', resolve).once('error', reject))
   checkBody(signed, body.subarray(0, length))
   request.signed = signed
-  try {
-    const parse = async (): Promise<unknown> => parseBounded(body, bodyValuesMax)
-    return await (length > untimedBodyBytes ? request.server.scan(request, parse) : parse())
-  } catch (error) {
-    if (error instanceof MupibError) throw error
-    throw new MupibError('bad_input', `the body is not JSON: ${(error as Error).message}`)
-  }
+  return body
 }

@@ -7,7 +7,7 @@ import { shutDown } from '../../node/shut-down.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { Admission, readBody } from './admission.ts'
+import { Admission } from './admission.ts'
 import { ownFaults, toMupibError } from './errors.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { toJson } from './output.ts'
@@ -92,12 +92,11 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.decorateRequest('signed', undefined)
   // Fastify's own parsers check no signatures
   server.removeAllContentTypeParsers()
-  server.addContentTypeParser('application/json', readBody)
+  server.addContentTypeParser('application/json', admission.parse.bind(admission))
   server.setReplySerializer(payload => toJson(payload))
   // schemas of replies are only documentation; otherwise each start would compile serializers that nothing calls
   server.setSerializerCompiler(() => toJson)
   server.addHook('onRequest', (request, reply) => admission.admit(request, reply))
-  server.addHook('preHandler', request => admission.admitWork(request))
   const noteFailure = (error: unknown, request: FastifyRequest): ReturnType<typeof requestError> => {
     const { status, failure } = requestError(error)
     if (status < 500) admission.refused(request)

@@ -60,17 +60,19 @@ export class Budget {
 
   /** Spends units and returns 0, or spends nothing and returns the milliseconds until the caller may try again. */
   spend(caller: string, units: number, now: number): number {
-    if (now - this.#agedAt >= this.#agingMs) this.#age(now)
+    this.#age(now)
     const own = this.#spent.get(caller) ?? 0
     const others = this.#sum - this.#counted(own)
     const excess = (2 * own + others) / this.#total
     if (excess > 1) return Math.max(this.#agingMs, Math.ceil(this.#memoryMs * Math.log(excess)))
-    this.charge(caller, units)
+    this.charge(caller, units, now)
     return 0
   }
 
   /** Counts units that a caller has used already, within its share or not. */
-  charge(caller: string, units: number): void {
+  charge(caller: string, units: number, now = performance.now()): void {
+    // first, or the time that the work has taken would wipe out most of its cost
+    this.#age(now)
     const own = this.#spent.get(caller) ?? 0
     this.#spent.set(caller, own + units)
     this.#sum += this.#counted(own + units) - this.#counted(own)
@@ -82,6 +84,7 @@ export class Budget {
   }
 
   #age(now: number): void {
+    if (now - this.#agedAt < this.#agingMs) return
     const kept = Math.exp((this.#agedAt - now) / this.#memoryMs)
     this.#agedAt = now
     this.#sum = 0
@@ -106,5 +109,26 @@ export class SharedClock {
     this.#tasks += tasks
     this.#changedAt = now
     return this.#ms
+  }
+}
+
+/** Times what the thread does for one task at a time, until it has to wait for input or a timer. */
+export class Stopwatch {
+  #report: ((ms: number) => void) | undefined
+  #since = 0
+
+  /** Stops the timing of the previous task, and starts that of the next. */
+  start(report: (ms: number) => void): void {
+    this.stop()
+    this.#report = report
+    this.#since = performance.now()
+    // a tick that is queued by a microtask runs once no microtask is left
+    queueMicrotask(() => process.nextTick(() => this.#report === report && this.stop()))
+  }
+
+  stop(): void {
+    const report = this.#report
+    this.#report = undefined
+    report?.(performance.now() - this.#since)
   }
 }
