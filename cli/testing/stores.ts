@@ -6,6 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 /** Returns a store that remains open when its users close it. */
 export const kept = (database: Database): Database => ({
   get: key => database.get(key),
+  has: key => database.has(key),
   iterate: options => database.iterate(options),
   write: (ops, options) => database.write(ops, options),
   compact: range => database.compact(range),

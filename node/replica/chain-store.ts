@@ -185,7 +185,7 @@ export class ChainStore {
 
   /** Returns whether the record is final. Cheaper than reading its answer. */
   isDecided(record: Digest): boolean {
-    return this.#database.get(answerKey(record)) !== undefined
+    return this.#database.has(answerKey(record))
   }
 
   recordBytes(digest: Digest): Uint8Array | undefined {

@@ -42,6 +42,10 @@ function pointerKey(key: Uint8Array): Uint8Array {
   return changed
 }
 
+/** Returns the pointer into the value log, if that is what is stored. */
+const pointerIn = (key: Uint8Array, stored: Uint8Array): Uint8Array | undefined =>
+  stored.length === pointerBytes + checksumBytes ? payloadOf(pointerKey(key), stored) : undefined
+
 export interface OpenOptions {
   /** Hash of the genesis file, 32 bytes. A store belongs to one network. */
   readonly genesisHash: Uint8Array
@@ -295,17 +299,25 @@ class LevelStore implements LevelDatabase {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    return this.#read(key, stored => this.#valueOf(key, stored))
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.#read(key, stored => pointerIn(key, stored) ?? fromStored(key, stored)) !== undefined
+  }
+
+  #read(key: Uint8Array, open: (stored: Uint8Array) => Uint8Array): Uint8Array | undefined {
     this.#assertOpen()
     try {
       const stored = this.#level.getSync(key)
-      return stored && this.#valueOf(key, stored)
+      return stored && open(stored)
     } catch (error) {
       throw toStoreError(error, this.location, 'store_corrupt')
     }
   }
 
   #valueOf(key: Uint8Array, stored: Uint8Array): Uint8Array {
-    const pointer = stored.length === pointerBytes + checksumBytes && payloadOf(pointerKey(key), stored)
+    const pointer = pointerIn(key, stored)
     return pointer ? this.#values.read(pointer) : fromStored(key, stored)
   }
 

@@ -51,6 +51,10 @@ class MemoryStore implements MemoryDatabase {
     return stored === undefined ? undefined : fromStored(key, new Uint8Array(stored))
   }
 
+  has(key: Uint8Array): boolean {
+    return this.get(key) !== undefined
+  }
+
   async *iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
     const keys = this.#keysOf(options)

@@ -97,3 +97,15 @@ test('every flipped byte is found at the start, and a value too old for that whe
     expect(() => log.read(pointer!)).toThrow(corrupt)
     await log.close()
   }))
+
+test('a logged value is not read to tell that it is there', () =>
+  withTempFolder(async folder => {
+    await written(folder, lasting(1), lasting(2, 14))
+    const database = await openLevelDatabase(folder, { genesisHash })
+    const read = vi.spyOn(ValueLog.prototype, 'read')
+    onTestFinished(() => read.mockRestore())
+    const found = [1, 2, 3].map(height => database.has(blockKey(height)))
+    await database.close()
+    expect(found).toEqual([true, true, false])
+    expect(read).not.toHaveBeenCalled()
+  }))

@@ -114,6 +114,10 @@ class OpenDatabase implements LevelDatabase {
     return this.#stored.rows.get(key)
   }
 
+  has(key: Uint8Array): boolean {
+    return this.get(key) !== undefined
+  }
+
   iterate(options: Parameters<Database['iterate']>[0]): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
     return this.#stored.rows.iterate(options)
