@@ -32,7 +32,9 @@ export class TimeShares {
   /** Counts the time since `begun`, but at most `mostMs`: the process may have been suspended. Returns the time now. */
   chargeSince(peerId: string, begun: number, mostMs: number): number {
     const now = performance.now()
-    this.charge(peerId, Math.min(now - begun, mostMs), begun)
+    const workMs = Math.min(now - begun, mostMs)
+    // dated back from the end, or the time that is not counted would pass for a rest
+    this.charge(peerId, workMs, now - workMs)
     return now
   }
 
