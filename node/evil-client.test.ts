@@ -129,7 +129,7 @@ describe('requests', () => {
     client.frames.length = 0
     const { tokens } = new Hand(net, 'mallory-bank').publication(1, 'ann')
     const ahead = new Hand(net, 'mallory').block('ann', [tokens], { number: 2, previous: 'ab'.repeat(32) })
-    const waits = networkLimits.sessionWaits + 500
+    const waits = networkLimits.recordWaits + 500
     for (let id = 1; id <= waits; id++)
       client.send({ id: id + 10_000, type: 'submit', record: ahead.bytes, sentToAll: true, answer: true })
     await until(() => client.of('error').length === 500)

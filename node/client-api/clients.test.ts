@@ -1,4 +1,6 @@
-import { expect, it, vi } from 'vitest'
+import { setImmediate } from 'node:timers/promises'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { type ClientMessage, decodeClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
@@ -17,15 +19,19 @@ it('does no work for a session that ended while its frames waited', async () => 
   expect(status).not.toHaveBeenCalled()
 })
 
+function clientsWith(ports: object): Clients {
+  const inbox = { run: (_: string, task: () => unknown) => Promise.resolve().then(task) }
+  return new Clients({ inbox, ...ports } as unknown as ClientsPorts)
+}
+
 /** Opens a session. Returns a function that sends a request, and returns what has come back since. */
 function sessionWith(ports: object) {
-  const inbox = { run: async (_: string, task: () => unknown) => task() }
   const sent: Uint8Array[] = []
-  const session = { isOpen: true, bufferedBytes: 0, send: (frame: Uint8Array) => sent.push(frame) }
-  const { onFrame } = new Clients({ inbox, ...ports } as unknown as ClientsPorts).open(session as unknown as Session)
+  const session = { peerId: 'ann', isOpen: true, bufferedBytes: 0, send: (frame: Uint8Array) => sent.push(frame) }
+  const { onFrame } = clientsWith(ports).open(session as unknown as Session)
   return async (id: number, message: ClientMessage) => {
     await onFrame(encodeClientFrame({ id, ...message }))
-    await new Promise(resolve => setImmediate(resolve))
+    await setImmediate()
     return sent.splice(0).map(decodeClientFrame)
   }
 }
@@ -42,15 +48,56 @@ it.each([
   expect(failed).toHaveBeenCalledExactlyOnceWith(error)
 })
 
-it('counts a waiting request once however often it is repeated, and no longer once it is cancelled', async () => {
-  const ask = sessionWith({ admission: { take: () => ({ state: 'held', signed: { digest: zeroDigest } }) } })
-  const submit = { type: 'submit', record: Uint8Array.of(1), sentToAll: true, answer: true } as const
-  const most = networkLimits.sessionWaits
-  const ids = Array.from({ length: most }, (_, i) => i + 1)
-  expect((await Promise.all([1, ...ids].map(id => ask(id, submit)))).flat()).toEqual([])
-  expect(await ask(most + 1, submit)).toMatchObject([{ code: 'rate_limited' }])
-  await ask(1, { type: 'cancel' })
-  expect(await ask(most + 1, submit)).toEqual([])
+it.each([
+  ['of a session', networkLimits.sessionWaits, String],
+  ['for one record', networkLimits.recordWaits, () => 'the same'],
+])(
+  'limits the waiting requests %s, and counts none that is repeated or cancelled',
+  async (_, most, recordOf: (id: number) => string) => {
+    const ask = sessionWith({
+      admission: { take: (bytes: Uint8Array) => ({ state: 'held', signed: { digest: toHex(bytes) } }) },
+    })
+    const submit = (id: number) =>
+      ask(id, { type: 'submit', record: Buffer.from(recordOf(id)), sentToAll: true, answer: true })
+    const ids = Array.from({ length: most }, (_, i) => i + 1)
+    expect((await Promise.all([1, ...ids].map(submit))).flat()).toEqual([])
+    expect(await submit(most + 1)).toMatchObject([{ code: 'rate_limited' }])
+    await ask(1, { type: 'cancel' })
+    expect(await submit(most + 1)).toEqual([])
+  },
+)
+
+it.each<ClientMessage>([
+  { type: 'queryRecord', digest: zeroDigest },
+  { type: 'follow', fromHeight: 1, kinds: ['return'] },
+])('has a client rest whose requests took more than its share of the time, and nobody else: $type', async costly => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const toil = (): never => {
+    vi.advanceTimersByTime(networkLimits.requestChargeMs)
+    throw new MupibError('not_found', 'in vain')
+  }
+  const clients = clientsWith({
+    chain: { answer: toil, mustHave: toil },
+    status: () => ({ height: 1 }),
+    blame: () => {},
+  })
+  const served: string[] = []
+  const session = (peerId: string) => {
+    const send = (frame: Uint8Array) => served.push(`${peerId} ${decodeClientFrame(frame).id}`)
+    const { onFrame } = clients.open({ peerId, isOpen: true, bufferedBytes: 0, send } as unknown as Session)
+    return (id: number, message: ClientMessage) => onFrame(encodeClientFrame({ id, ...message }))
+  }
+  const [mallory, bob] = [session('mallory'), session('bob')]
+  const cheap = { type: 'queryRecord', digest: zeroDigest } as const
+  await mallory(1, costly)
+  await setImmediate()
+  const resting = [mallory(2, cheap)]
+  await bob(1, cheap)
+  // its rest is over by now, but an earlier frame still waits for its timer
+  resting.push(mallory(3, cheap))
+  await Promise.all(resting)
+  expect(served).toEqual(['mallory 1', 'bob 1', 'mallory 2', 'mallory 3'])
 })
 
 it('starts a follower anew that asks again under its id, however often', async () => {

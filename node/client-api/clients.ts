@@ -17,6 +17,7 @@ import type { Admission } from '../mempool/admission.ts'
 import type { FairQueue } from '../mempool/fair-queue.ts'
 import { networkLimits } from '../p2p/limits.ts'
 import type { Session, SessionHandlers } from '../p2p/sessions.ts'
+import { TimeShares } from '../p2p/time-shares.ts'
 import type { ChainStore } from '../replica/chain-store.ts'
 import type { Executor, FinalRecord } from '../replica/executor.ts'
 import type { ClientReply } from '../replica/fault-injection.ts'
@@ -64,6 +65,9 @@ export class Clients {
   readonly #ports: ClientsPorts
   readonly #clients = new Set<Client>()
   readonly #waiting = new Map<Digest, Set<Client>>()
+  readonly #shares = new TimeShares(networkLimits.clientTimeShare, networkLimits.clientBurstMs)
+  /** One wait for all frames of a client, so that they stay in order. */
+  readonly #rests = new Map<string, Promise<void>>()
 
   constructor(ports: ClientsPorts) {
     this.#ports = ports
@@ -79,11 +83,32 @@ export class Clients {
     this.#clients.add(client)
     return {
       onFrame: frame =>
-        this.#ports.inbox.run(session.peerId, () =>
+        this.#inTurn(client, () =>
           // Nobody would read the answer.
-          session.isOpen ? this.#handle(client, decodeClientFrame(frame)) : undefined,
+          session.isOpen ? this.#timed(client, () => this.#handle(client, decodeClientFrame(frame))) : undefined,
         ),
       onClose: () => this.#forget(client),
+    }
+  }
+
+  /**
+   * Runs a task once its client is within its share of the time. Taking turns is not enough: one request may cost as
+   * much as a thousand others.
+   */
+  #inTurn<T>({ session: { peerId } }: Client, task: () => T | Promise<T>): Promise<T> {
+    const run = (): Promise<T> => this.#ports.inbox.run(peerId, task)
+    const rest = this.#rests.get(peerId) ?? this.#shares.rest(peerId)?.finally(() => this.#rests.delete(peerId))
+    if (!rest) return run()
+    this.#rests.set(peerId, rest)
+    return rest.then(run)
+  }
+
+  #timed<T>({ session }: Client, work: () => T): T {
+    const begun = performance.now()
+    try {
+      return work()
+    } finally {
+      this.#shares.chargeSince(session.peerId, begun, networkLimits.requestChargeMs)
     }
   }
 
@@ -96,8 +121,7 @@ export class Clients {
   #send(client: Client, id: number, honest: ClientMessage): void {
     const { injected } = this.#ports
     const message = injected ? injected(honest) : honest
-    // Thousands of requests may wait for one large answer. Once the session is cut, encoding it for them is
-    // pointless.
+    // Thousands of requests may wait. Once the session is cut, encoding their answers is pointless.
     if (message && client.session.isOpen) client.session.send(encodeClientFrame({ id, ...message }))
   }
 
@@ -188,7 +212,7 @@ export class Clients {
   #wait(client: Client, digest: Digest, id: number): void {
     const ids = client.waits.get(digest) ?? new Set<number>()
     if (ids.has(id)) return
-    if (client.waiting >= networkLimits.sessionWaits)
+    if (client.waiting >= networkLimits.sessionWaits || ids.size >= networkLimits.recordWaits)
       throw new MupibError('rate_limited', 'too many requests of this session wait for their answers')
     client.waiting++
     client.waits.set(digest, ids.add(id))
@@ -255,7 +279,11 @@ export class Clients {
           if (client.follows.get(id) !== follow) return
           // A follower may go through the whole chain, and a client may have several, so they wait their turn like
           // its requests.
-          await this.#ports.inbox.run(client.session.peerId, () => this.#sendFollowed(client, id, follow, height))
+          await this.#inTurn(client, async () => {
+            const sends = this.#sendFollowed(client, id, follow, height)
+            // One block may hold more than may wait for a client.
+            while (!this.#timed(client, () => sends.next()).done) await client.session.drained()
+          })
           if (follow.next === height) follow.next++
         }
         if (client.follows.get(id) !== follow) return
@@ -270,7 +298,8 @@ export class Clients {
     }
   }
 
-  async #sendFollowed(client: Client, id: number, follow: Follow, height: number): Promise<void> {
+  /** Sends the answers of one block, and yields after each. */
+  *#sendFollowed(client: Client, id: number, follow: Follow, height: number): Generator<void> {
     const { chain } = this.#ports
     const stored = chain.mustHave(height)
     let block: BlockAnswers | undefined
@@ -280,8 +309,7 @@ export class Clients {
       if (!follow.kinds.has(decodeRecordVerdict(kept.leaf).kind)) continue
       block ??= new BlockAnswers(chain, stored)
       this.#send(client, id, { type: 'answer', answer: block.at(place, kept) })
-      // One block may hold more than may wait for a client.
-      await client.session.drained()
+      yield
     }
   }
 }

@@ -101,6 +101,11 @@ export const networkLimits = {
   /** Follow requests in one session, and requests that wait for a record's decision. */
   sessionFollows: 16,
   sessionWaits: 16_384,
+  /** Those of them that wait for the same record. All are answered at once, in the time of consensus. */
+  recordWaits: 4,
+  /** The part of the time that one client's requests may take, and how long they may take without a pause. */
+  clientTimeShare: 1 / 2,
+  clientBurstMs: 100,
   /** Sessions of one client, and from how many in all each gets only one. The host limits the number of clients. */
   sessionsPerPeer: 4,
   sessionsCrowded: 1_024,
