@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { stopAfter, until } from '../testing/p2p.ts'
 import { type NodeEvent, type NodeReader, startHttp } from './http.ts'
 
@@ -66,4 +66,34 @@ it('shows nothing to a web page whose name was pointed at this machine', async (
     'response',
   )
   expect(response.resume().statusCode).toBe(403)
+})
+
+async function serve(record: NodeReader['record']): Promise<string> {
+  const { url, stop } = await startHttp({ ...reader, record }, { host: '127.0.0.1', port: 0 })
+  stopAfter(stop)
+  onTestFinished(() => void vi.useRealTimers())
+  return url
+}
+
+it('rests after costly pages, and shows its status meanwhile', async () => {
+  let made = 0
+  const url = await serve(async () => {
+    vi.advanceTimersByTime(200)
+    return { made: ++made }
+  })
+  vi.useFakeTimers({ toFake: ['performance'] })
+  const pages = [1, 2].map(async () => (await fetch(`${url}/records/a`)).json())
+  await Promise.race(pages)
+  expect(await (await fetch(`${url}/status`)).json()).toEqual({ name: 'v0' })
+  expect(made).toBe(1)
+  vi.advanceTimersByTime(1_000)
+  expect(await Promise.all(pages)).toContainEqual({ made: 2 })
+})
+
+it('keeps no long page for a reader that does not read', async () => {
+  const url = await serve(async () => ({ text: 'x'.repeat(20_000_000) }))
+  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  const [page] = await once(http.get(`${url}/records/a`, { agent: false }), 'response')
+  vi.advanceTimersByTime(10_000)
+  await expect(page.toArray()).rejects.toMatchObject({ code: 'ECONNRESET' })
 })

@@ -1,6 +1,9 @@
 // A validator's read-only pages on loopback: status, metrics, blocks, tokens, evidence and a stream of events.
-import Fastify, { type FastifyInstance } from 'fastify'
+import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
+import { networkLimits } from '../p2p/limits.ts'
+import { TimeShares } from '../p2p/time-shares.ts'
+import { TurnOfEach } from '../turn.ts'
 import { boundConnections, checkSource, httpServerOptions, isLoopback, listenAt } from './http-server.ts'
 
 /** An event as sent on /events and written to the log. */
@@ -48,6 +51,8 @@ export interface NodeReader {
 
 const blocksMost = 100
 const eventBacklogBytes = 128 * 1024
+/** A page of so many characters or more has to be read within so many milliseconds. */
+const longPage = { length: 64 * 1024, limitMs: 10_000 } as const
 
 const statusOf = (error: MupibError): number => {
   if (error.code === 'not_found') return 404
@@ -83,12 +88,47 @@ export async function startHttp(
   return { url: await listenAt(server, address), stop: () => server.close() }
 }
 
+/**
+ * Makes pages one at a time, in a share of the thread's time, because anybody may ask for them and consensus needs the
+ * same thread. Status and metrics have shares of their own, so that they still show a validator whose other pages are
+ * flooded.
+ */
+class Pages {
+  readonly #turns = new TurnOfEach<string>()
+  readonly #shares = new TimeShares()
+
+  json(reply: FastifyReply, make: () => unknown, share = 'chain'): Promise<string> {
+    return this.text(reply, share, async () => ({
+      contentType: 'application/json; charset=utf-8',
+      text: JSON.stringify(await make()),
+    }))
+  }
+
+  text(reply: FastifyReply, share: string, make: NodeReader['metrics']): Promise<string> {
+    const { socket } = reply.request.raw
+    return this.#turns.run(share, async () => {
+      await this.#shares.rest(share)
+      if (socket.destroyed) return ''
+      const begun = performance.now()
+      try {
+        const { contentType, text } = await make()
+        if (text.length >= longPage.length) {
+          const cut = setTimeout(() => socket.destroy(), longPage.limitMs).unref()
+          reply.raw.once('close', () => clearTimeout(cut))
+        }
+        void reply.type(contentType)
+        return text
+      } finally {
+        this.#shares.chargeSince(share, begun, networkLimits.requestChargeMs)
+      }
+    })
+  }
+}
+
 function addPages(server: FastifyInstance, reader: NodeReader): void {
-  server.get('/status', () => reader.status())
-  server.get('/metrics', async (_request, reply) => {
-    const { contentType, text } = await reader.metrics()
-    return reply.type(contentType).send(text)
-  })
+  const pages = new Pages()
+  server.get('/status', (_, reply) => pages.json(reply, () => reader.status(), 'status'))
+  server.get('/metrics', (_, reply) => pages.text(reply, 'metrics', () => reader.metrics()))
   server.get<{ Querystring: { from?: number; limit?: number } }>(
     '/blocks',
     {
@@ -102,16 +142,20 @@ function addPages(server: FastifyInstance, reader: NodeReader): void {
         },
       },
     },
-    request => reader.blocks(heightOf(request.query.from ?? 0), request.query.limit ?? blocksMost),
+    ({ query }, reply) => pages.json(reply, () => reader.blocks(heightOf(query.from ?? 0), query.limit ?? blocksMost)),
   )
   server.get<{ Params: { height: number } }>(
     '/blocks/:height',
     { schema: { params: { type: 'object', properties: { height: { type: 'integer', minimum: 0 } } } } },
-    request => reader.block(heightOf(request.params.height)),
+    ({ params }, reply) => pages.json(reply, () => reader.block(heightOf(params.height))),
   )
-  server.get<{ Params: { serial: string } }>('/tokens/:serial', request => reader.token(request.params.serial))
-  server.get<{ Params: { digest: string } }>('/records/:digest', request => reader.record(request.params.digest))
-  server.get('/evidence', () => reader.evidence())
+  server.get<{ Params: { serial: string } }>('/tokens/:serial', ({ params }, reply) =>
+    pages.json(reply, () => reader.token(params.serial)),
+  )
+  server.get<{ Params: { digest: string } }>('/records/:digest', ({ params }, reply) =>
+    pages.json(reply, () => reader.record(params.digest)),
+  )
+  server.get('/evidence', (_, reply) => pages.json(reply, () => reader.evidence()))
 }
 
 /** Sends events as server-sent events. Cuts off a reader that does not keep up instead of buffering for it. */
