@@ -12,6 +12,7 @@ import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
 import type { PartyLog } from '../shared/party-log.ts'
+import { reachLedger } from '../shared/reach-ledger.ts'
 import { atMost } from '../shared/timers.ts'
 import { Accusations } from './accusations.ts'
 import { Authorizations, type SignedAuthorization } from './authorizations.ts'
@@ -35,6 +36,8 @@ export interface AuditorOptions {
   readonly log?: PartyLog
   /** Continues from the ledger although the store is an old copy, or empty. */
   readonly recover?: boolean
+  /** Throws `unreachable` unless the validators answer within so many milliseconds. By default waits for ever. */
+  readonly reachMs?: number
 }
 
 /** How long a graceful stop waits for the verdicts on what it flushed, and for the banks. */
@@ -96,7 +99,7 @@ export class Auditor {
    * resubmits what awaits its verdict. Throws `store_behind` for an old copy of a store, and whatever opening store
    * and client throws.
    */
-  static async open({ home, database, log = () => {}, recover = false }: AuditorOptions): Promise<Auditor> {
+  static async open({ home, database, log = () => {}, recover = false, reachMs }: AuditorOptions): Promise<Auditor> {
     const opened = database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
     const context = new Context(home, opened, log)
     let client: LedgerClient | undefined
@@ -104,7 +107,7 @@ export class Auditor {
     try {
       const { genesis, seed, peersFile, fingerprint } = home
       client = await connectLedger({ genesis, seed, peersFile, fingerprint, log })
-      await client.ready()
+      await (reachMs === undefined ? client.ready() : reachLedger(client, reachMs))
       auditor = new Auditor(await openParts(context, client, opened, recover))
       await auditor.#resume(recover)
       return auditor

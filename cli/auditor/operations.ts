@@ -1,4 +1,5 @@
 // An auditor's operations for its operator: at the running service, or in this process on the auditor's store.
+
 import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -13,6 +14,7 @@ import { ownService } from '../shared/http.ts'
 import { certificateBytes } from '../shared/identity.ts'
 import { type Json, type Output, plain } from '../shared/output.ts'
 import { checkDigest, fieldsOfPayment, userPaymentFromJson } from '../shared/payment.ts'
+import { commandReachMs } from '../shared/reach-ledger.ts'
 import type { AuditPosition } from './audit.ts'
 import type { Auditor } from './auditor.ts'
 import type { SignedAuthorization } from './authorizations.ts'
@@ -147,10 +149,8 @@ export async function withAuditor<T>(output: Output, work: (operations: AuditorO
   const home = openAuditorHome(output.dir)
   if (running) return work(remoteAuditor(home, running.http))
   const { Auditor } = await import('./auditor.ts')
-  output.progress(
-    'no auditor runs: this command opens its store and waits for the ledger, which answers only admitted keys',
-  )
-  const auditor = await Auditor.open({ home })
+  output.progress('no auditor runs: this command opens its store and waits for the validators')
+  const auditor = await Auditor.open({ home, reachMs: commandReachMs })
   try {
     return await work(await auditorOperations(auditor))
   } finally {

@@ -8,6 +8,8 @@ import { createProof, proofToJson } from '../../proto/proof.ts'
 import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
 import { lostRecord } from '../shared/decided-records.ts'
 import { authorityKinds } from '../shared/member-book.ts'
+import { connectedValidators, reachLedger } from '../shared/reach-ledger.ts'
+import { atMost } from '../shared/timers.ts'
 import type { AuthorityHome } from './home.ts'
 import {
   type AuthorityRecord,
@@ -45,38 +47,18 @@ export interface Decision {
  * Limits the whole operation. Rejects with `unreachable` before enough validators answer, with `timeout` after that.
  */
 async function within<T>(client: LedgerClient, limitMs: number, work: () => Promise<T>): Promise<T> {
-  let timer: NodeJS.Timeout | undefined
-  let isReady = false
-  const limit = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      const up = client.connections().filter(({ connected }) => connected).length
-      const seconds = limitMs / 1000
-      reject(
-        isReady
-          ? new MupibError(
-              'timeout',
-              `the ledger did not decide within ${seconds} s (${up} validators are connected)`,
-              {
-                hint: 'the record is kept: the same command, repeated, goes on with it',
-              },
-            )
-          : new MupibError('unreachable', `too few validators answer: ${up} after ${seconds} s`, {
-              hint: 'are they running, and are their addresses in the peers file right?',
-            }),
-      )
-    }, limitMs)
-  })
-  try {
-    const ready = client.ready().then(() => {
-      isReady = true
-      return work()
-    })
-    // after the limit, nobody waits for the closing client's error
-    ready.catch(() => {})
-    return await Promise.race([ready, limit])
-  } finally {
-    clearTimeout(timer)
-  }
+  const begun = performance.now()
+  await reachLedger(client, limitMs)
+  const done = await atMost(
+    limitMs - (performance.now() - begun),
+    work().then(result => ({ result })),
+  )
+  if (done) return done.result
+  throw new MupibError(
+    'timeout',
+    `the ledger did not decide within ${limitMs / 1_000} s (${connectedValidators(client)} validators are connected)`,
+    { hint: 'the record is kept: the same command, repeated, goes on with it' },
+  )
 }
 
 /** Has the ledger decide a request. Throws its certified refusal under its own code, and `already_running`. */

@@ -23,6 +23,7 @@ import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
 import { type DecisionBooks, OwnRecords } from '../shared/own-records.ts'
 import type { PartyLog } from '../shared/party-log.ts'
 import type { GivenBack } from '../shared/payment.ts'
+import { reachLedger } from '../shared/reach-ledger.ts'
 import { nextInSequence, type OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
 import { type Account, type Redemption, referenceBytesMax, type Starts } from './account-store.ts'
@@ -71,6 +72,8 @@ export interface BankOptions {
   readonly log?: PartyLog
   /** Used instead of the home's store. */
   readonly database?: Database
+  /** Throws `unreachable` unless the validators answer within so many milliseconds. By default waits for ever. */
+  readonly reachMs?: number
 }
 
 /** Tokens as handed out, with the proof that their publication is final. */
@@ -169,6 +172,7 @@ export class Bank {
     try {
       const { genesis, seed, peersFile, fingerprint } = home
       client = await connectLedger({ genesis, seed, peersFile, fingerprint, log })
+      if (options.reachMs !== undefined) await reachLedger(client, options.reachMs)
       follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences(bankSequences)
       bank = new Bank(context, { client, book, follower }, sequences, options)

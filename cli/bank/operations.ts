@@ -1,4 +1,5 @@
 // A bank's operations for its operator: at the running service, or in this process on the bank's store.
+
 import { bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
@@ -6,6 +7,7 @@ import { ownService } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
 import { type Json, type Output, plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
+import { commandReachMs } from '../shared/reach-ledger.ts'
 import { partyRoles } from './account-store.ts'
 import type { Bank } from './bank.ts'
 import { type BankHome, openBankHome } from './home.ts'
@@ -97,11 +99,9 @@ export async function withBank<T>(output: Output, work: (operations: BankOperati
   const home = openBankHome(output.dir)
   if (running) return work(remoteBank(home, running.http))
   const { Bank } = await import('./bank.ts')
-  output.progress(
-    'no bank runs: this command opens its store and waits for the ledger, which answers only admitted keys',
-  )
+  output.progress('no bank runs: this command opens its store and waits for the validators')
   const checks = new CertificateChecks(home.roots, home.members)
-  const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks) })
+  const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks), reachMs: commandReachMs })
   try {
     return await work(bankOperations(bank, checks))
   } finally {

@@ -1,0 +1,28 @@
+// Waits for the ledger on behalf of somebody who should rather hear that it is down.
+import type { LedgerClient } from '../../node/client/types.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { atMost } from './timers.ts'
+
+/** How long a command that opens a bank's or an auditor's store waits for the validators, in milliseconds. */
+export const commandReachMs = 15_000
+
+export const connectedValidators = (client: LedgerClient): number =>
+  client.connections().filter(({ connected }) => connected).length
+
+/** Waits until enough validators answer. Throws `unreachable` after `limitMs`. */
+export async function reachLedger(client: LedgerClient, limitMs: number): Promise<void> {
+  if (
+    await atMost(
+      limitMs,
+      client.ready().then(() => true),
+    )
+  )
+    return
+  throw new MupibError(
+    'unreachable',
+    `too few validators answer: ${connectedValidators(client)} after ${limitMs / 1_000} s`,
+    {
+      hint: 'are they running ("mupib testnet up")? are their addresses in the peers file right, and is this key admitted?',
+    },
+  )
+}
