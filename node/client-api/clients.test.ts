@@ -19,16 +19,12 @@ it('does no work for a session that ended while its frames waited', async () => 
   expect(status).not.toHaveBeenCalled()
 })
 
-function clientsWith(ports: object): Clients {
-  const inbox = { run: (_: string, task: () => unknown) => Promise.resolve().then(task) }
-  return new Clients({ inbox, ...ports } as unknown as ClientsPorts)
-}
-
 /** Opens a session. Returns a function that sends a request, and returns what has come back since. */
 function sessionWith(ports: object) {
+  const inbox = { run: async (_: string, task: () => unknown) => task(), pause: () => {} }
   const sent: Uint8Array[] = []
   const session = { peerId: 'ann', isOpen: true, bufferedBytes: 0, send: (frame: Uint8Array) => sent.push(frame) }
-  const { onFrame } = clientsWith(ports).open(session as unknown as Session)
+  const { onFrame } = new Clients({ inbox, ...ports } as unknown as ClientsPorts).open(session as unknown as Session)
   return async (id: number, message: ClientMessage) => {
     await onFrame(encodeClientFrame({ id, ...message }))
     await setImmediate()
@@ -77,11 +73,9 @@ it.each<ClientMessage>([
     vi.advanceTimersByTime(networkLimits.requestChargeMs)
     throw new MupibError('not_found', 'in vain')
   }
-  const clients = clientsWith({
-    chain: { answer: toil, mustHave: toil },
-    status: () => ({ height: 1 }),
-    blame: () => {},
-  })
+  const chain = { answer: toil, mustHave: toil, isDecided: () => false }
+  const ports = { inbox: new FairQueue(5), chain, status: () => ({ height: 1 }), blame: () => {} }
+  const clients = new Clients(ports as unknown as ClientsPorts)
   const served: string[] = []
   const session = (peerId: string) => {
     const send = (frame: Uint8Array) => served.push(`${peerId} ${decodeClientFrame(frame).id}`)
@@ -89,14 +83,11 @@ it.each<ClientMessage>([
     return (id: number, message: ClientMessage) => onFrame(encodeClientFrame({ id, ...message }))
   }
   const [mallory, bob] = [session('mallory'), session('bob')]
-  const cheap = { type: 'queryRecord', digest: zeroDigest } as const
+  const cheap = { type: 'fetchRecord', digest: zeroDigest } as const
   await mallory(1, costly)
-  await setImmediate()
-  const resting = [mallory(2, cheap)]
-  await bob(1, cheap)
-  // its rest is over by now, but an earlier frame still waits for its timer
-  resting.push(mallory(3, cheap))
-  await Promise.all(resting)
+  // a follower's turn comes after that of its request
+  await ports.inbox.run('nobody', () => {})
+  await Promise.all([mallory(2, cheap), mallory(3, cheap), bob(1, cheap)])
   expect(served).toEqual(['mallory 1', 'bob 1', 'mallory 2', 'mallory 3'])
 })
 

@@ -66,8 +66,6 @@ export class Clients {
   readonly #clients = new Set<Client>()
   readonly #waiting = new Map<Digest, Set<Client>>()
   readonly #shares = new TimeShares(networkLimits.clientTimeShare, networkLimits.clientBurstMs)
-  /** One wait for all frames of a client, so that they stay in order. */
-  readonly #rests = new Map<string, Promise<void>>()
 
   constructor(ports: ClientsPorts) {
     this.#ports = ports
@@ -83,7 +81,7 @@ export class Clients {
     this.#clients.add(client)
     return {
       onFrame: frame =>
-        this.#inTurn(client, () =>
+        this.#ports.inbox.run(session.peerId, () =>
           // Nobody would read the answer.
           session.isOpen ? this.#timed(client, () => this.#handle(client, decodeClientFrame(frame))) : undefined,
         ),
@@ -91,24 +89,15 @@ export class Clients {
     }
   }
 
-  /**
-   * Runs a task once its client is within its share of the time. Taking turns is not enough: one request may cost as
-   * much as a thousand others.
-   */
-  #inTurn<T>({ session: { peerId } }: Client, task: () => T | Promise<T>): Promise<T> {
-    const run = (): Promise<T> => this.#ports.inbox.run(peerId, task)
-    const rest = this.#rests.get(peerId) ?? this.#shares.rest(peerId)?.finally(() => this.#rests.delete(peerId))
-    if (!rest) return run()
-    this.#rests.set(peerId, rest)
-    return rest.then(run)
-  }
-
-  #timed<T>({ session }: Client, work: () => T): T {
+  /** Keeps a client to its share of the time. Turns are not enough: one request may cost as much as a thousand others. */
+  #timed<T>({ session: { peerId } }: Client, work: () => T): T {
     const begun = performance.now()
     try {
       return work()
     } finally {
-      this.#shares.chargeSince(session.peerId, begun, networkLimits.requestChargeMs)
+      this.#shares.chargeSince(peerId, begun, networkLimits.requestChargeMs)
+      const waitMs = this.#shares.waitMs(peerId)
+      if (waitMs > 0) this.#ports.inbox.pause(peerId, waitMs)
     }
   }
 
@@ -279,7 +268,7 @@ export class Clients {
           if (client.follows.get(id) !== follow) return
           // A follower may go through the whole chain, and a client may have several, so they wait their turn like
           // its requests.
-          await this.#inTurn(client, async () => {
+          await this.#ports.inbox.run(client.session.peerId, async () => {
             const sends = this.#sendFollowed(client, id, follow, height)
             // One block may hold more than may wait for a client.
             while (!this.#timed(client, () => sends.next()).done) await client.session.drained()

@@ -12,6 +12,7 @@ export class FairQueue {
   readonly #restShare: number
   /** By party, in order of turns. */
   readonly #steps = new Map<string, Step[]>()
+  readonly #paused = new Map<string, Step[]>()
   #timer: NodeJS.Timeout | undefined
   #isAwake = false
   #restUntil = 0
@@ -27,11 +28,11 @@ export class FairQueue {
 
   /** Returns the number of waiting steps by party. */
   waiting(): Map<string, number> {
-    return new Map([...this.#steps].map(([party, steps]) => [party, steps.length]))
+    return new Map([...this.#steps, ...this.#paused].map(([party, steps]) => [party, steps.length]))
   }
 
   add(party: string, step: Step): void {
-    const steps = this.#steps.get(party)
+    const steps = this.#steps.get(party) ?? this.#paused.get(party)
     if (steps) steps.push(step)
     else this.#steps.set(party, [step])
     this.#wake()
@@ -51,8 +52,21 @@ export class FairQueue {
     )
   }
 
+  /** Gives a party no turn for so many milliseconds, unless it is paused already. Its steps stay in order. */
+  pause(party: string, ms: number): void {
+    if (this.#paused.has(party)) return
+    const steps = this.#steps.get(party) ?? []
+    this.#steps.delete(party)
+    this.#paused.set(party, steps)
+    setTimeout(() => {
+      if (this.#paused.delete(party) && steps.length > 0) this.#steps.set(party, steps)
+      this.#wake()
+    }, ms).unref()
+  }
+
   /** Drops everything that waits. */
   stop(): void {
+    this.#paused.clear()
     this.#steps.clear()
     clearTimeout(this.#timer)
   }
