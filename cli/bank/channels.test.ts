@@ -539,19 +539,30 @@ describe('reputation', () => {
 })
 
 describe('a channel that nobody closes', () => {
-  it('is settled by the bank when its time is over, also if that was while it was away', async () => {
-    const party = await agree()
-    await bank.openChannel(party)
-    const { expiry, windowMs } = party.terms
+  it('is settled by the bank when its time is over, also if that was while it was away, and few at a time', async () => {
+    const due: Party[] = []
+    for (let count = 0; count < 40; count++) due.push(await agree())
+    await Promise.all(due.map(party => bank.openChannel(party)))
+    const { submit } = ChannelBook.prototype
+    const asked = { now: 0, most: 0 }
+    const spy = vi.spyOn(ChannelBook.prototype, 'submit').mockImplementation(function (this: ChannelBook, ...given) {
+      asked.most = Math.max(asked.most, ++asked.now)
+      return submit.apply(this, given).finally(() => asked.now--)
+    })
+    const { expiry, windowMs } = due.at(-1)!.terms
     vi.useFakeTimers({ toFake: ['Date'], now: expiry + windowMs + 1 })
     try {
       await reopen()
-      await settled(party)
+      for (const party of due) await settled(party)
     } finally {
       vi.useRealTimers()
+      spy.mockRestore()
     }
-    expect(bank.channels.show(party.channel).status).toMatchObject({ by: 'expiry', index: 0 })
-    expect(balances(party)).toEqual([100n, 0n])
+    for (const party of due) {
+      expect(bank.channels.show(party.channel).status).toMatchObject({ by: 'expiry', index: 0 })
+      expect(balances(party)).toEqual([100n, 0n])
+    }
+    expect(asked.most).toBeLessThanOrEqual(16)
   })
 })
 

@@ -38,12 +38,16 @@ import { checkReputation } from './reputation-store.ts'
 
 const settle: ChannelClaim = { form: 'settle' }
 
+/** Due channels about which the ledger is asked at once. Each takes turns of the books, for which claims wait too. */
+const askedAtOnce = 16
+
 export class Channels implements ChannelOwner {
   readonly book: ChannelBook
   readonly #context: Context
   readonly #client: LedgerClient
-  /** Channels about which the ledger is being asked. */
+  /** Channels about which the ledger is being asked, or is about to be. */
   readonly #asking = new Set<Digest>()
+  readonly #asks = new TurnOfEach<'due'>(askedAtOnce)
   /** An opening counts against its client's share only once it is submitted, so few may be past the check at once. */
   readonly #openings = new TurnOfEach<AccountId>(32)
   readonly #alarm = new Alarm({
@@ -276,7 +280,10 @@ export class Channels implements ChannelOwner {
 
   /** Returns when to ask the ledger about the next channel. */
   async #nextDue(): Promise<number | undefined> {
-    for await (const { due, channel } of this.#context.channels.due()) if (!this.#asking.has(channel)) return due + 1
+    // each answer sets the alarm again
+    if (this.#asking.size >= askedAtOnce) return undefined
+    for await (const { due, channel } of this.#context.channels.due(askedAtOnce))
+      if (!this.#asking.has(channel)) return due + 1
     return undefined
   }
 
@@ -291,6 +298,11 @@ export class Channels implements ChannelOwner {
   /** Asks the ledger about a channel: settles it because its time is over, or proves that it never opened. */
   async #ask(channel: Digest): Promise<void> {
     this.#asking.add(channel)
+    await this.#asks.run('due', () => this.#askInTurn(channel))
+  }
+
+  async #askInTurn(channel: Digest): Promise<void> {
+    if (this.#isStopped) return
     let file: ChannelFile | undefined
     try {
       file = this.#context.channels.file(channel)!

@@ -119,8 +119,8 @@ export class ChannelStore {
   }
 
   /** Yields channels about which the bank will ask the ledger, earliest first. */
-  async *due(): AsyncIterable<{ readonly due: number; readonly channel: Digest }> {
-    for await (const [key] of this.#database.iterate(actorRange(actorPrefixes.channelDue)))
+  async *due(limit = Number.POSITIVE_INFINITY): AsyncIterable<{ readonly due: number; readonly channel: Digest }> {
+    for await (const [key] of this.#database.iterate({ ...actorRange(actorPrefixes.channelDue), limit }))
       yield { due: numberOfKey(key.subarray(0, 9)), channel: toHex(key.subarray(9)) }
   }
 
