@@ -57,9 +57,11 @@ export class Queues {
 
   /** Restores every user's queue and compares it with the ledger. Throws `store_behind`. */
   async load(): Promise<void> {
-    const names = await this.#context.store.users()
+    const { store } = this.#context
+    const [names, withOpen] = [await store.users(), await store.usersWithOpenPayments()]
     for (const name of names) {
-      const user = await restoreUser(this.#context, name, this.#parts.book.trustState(name))
+      const open = withOpen.has(name) ? await store.openPayments(name) : []
+      const user = restoreUser(this.#context, name, this.#parts.book.trustState(name), open)
       this.#users.set(name, user)
       this.#parts.banks.replace(noWorth, user.state.worth)
     }
@@ -112,7 +114,8 @@ export class Queues {
     this.#setAside(name)
     await this.#context.written()
     for (const block of lost) await this.#context.write([await this.#recovered(block)])
-    const user = await restoreUser(this.#context, name, this.#parts.book.trustState(name))
+    const open = await store.openPayments(name)
+    const user = restoreUser(this.#context, name, this.#parts.book.trustState(name), open)
     this.#parts.banks.replace(before?.state.worth ?? noWorth, user.state.worth)
     user.idle = before?.idle ?? []
     this.#users.set(name, user)

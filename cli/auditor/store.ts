@@ -126,6 +126,12 @@ export class AuditorStore {
     return drop(actorKey(actorPrefixes.openPayment, user, sequence))
   }
 
+  /** Returns the users with open payments. To look for those of any other, LevelDB skips every deleted row that follows. */
+  async usersWithOpenPayments(): Promise<Set<string>> {
+    const range = actorRange(actorPrefixes.openPayment)
+    return new Set(await listRows(this.database, range, key => toHex(key.subarray(1, -8))))
+  }
+
   /** Returns a user's payments that no block has decided, in order. */
   async openPayments(user: string): Promise<KeptOpenPayment[]> {
     const open: KeptOpenPayment[] = []

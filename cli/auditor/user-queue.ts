@@ -7,7 +7,7 @@ import { factsOf } from './check.ts'
 import type { AuditorHome, Context } from './context.ts'
 import type { UserLimit } from './exposure.ts'
 import { createUserState, type OpenBlock, type OpenPayment, tokensOf, type UserState, worthOfAll } from './rules.ts'
-import type { TakenPayment } from './store.ts'
+import type { KeptOpenPayment, TakenPayment } from './store.ts'
 import type { KeptTrust } from './trust-store.ts'
 
 export type QueueState = UserState<TakenPayment>
@@ -35,10 +35,14 @@ export function newQueue({ members, own }: AuditorHome, last: Head, { blockSize,
  * Restores a user from the store: approved payments are queued, pending ones are held, and those of the open block
  * are in it.
  */
-export async function restoreUser({ store, home }: Context, name: string, trustState: KeptTrust): Promise<User> {
+export function restoreUser(
+  { store, home }: Context,
+  name: string,
+  trustState: KeptTrust,
+  open: readonly KeptOpenPayment[],
+): User {
   const { members } = home
   const kept = store.user(name)!
-  const open = await store.openPayments(name)
   const payments = open.map((each): OpenPayment<TakenPayment> => {
     const facts = factsOf(each.payment.payment, members)
     return { ...each, facts }

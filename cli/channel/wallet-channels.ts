@@ -4,6 +4,7 @@ import { createBackoff } from '../../node/p2p/backoff.ts'
 import { abandon } from '../../node/shut-down.ts'
 import { Turn } from '../../node/turn.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { decodeHeader } from '../../proto/chain.ts'
 import {
   type ChannelTerms,
   encodeTerms,
@@ -271,10 +272,12 @@ export class WalletChannels {
   async settled(channel: Digest): Promise<ChannelStatus> {
     const bank = this.ledger.bankOf(this.terms(channel))
     const backoff = createBackoff({ firstMs: 200, capMs: 5_000 })
-    let height = this.store.toldHeight(bank.name)
+    let height = 0
     for (;;) {
       const status = await this.ask(channel)
       if (status.state === 'settled') return status
+      // older news are of other channels; the next may be in the same block
+      height = Math.max(height, decodeHeader(this.store.certified(channel)!.answer.header).height - 1)
       const told = await this.ledger.news(bank, height)
       height = told.height
       if (told.isIdle) await backoff.pause(this.#ending)
@@ -283,16 +286,15 @@ export class WalletChannels {
 
   /** Finds a channel by its name, or the only one that is not settled; drafts count only if none is open. Throws `not_found`, `usage`. */
   async named(given: string | undefined): Promise<Digest> {
-    const channels = await this.store.channels()
     if (given !== undefined) {
-      const found = channels.filter(channel => channel.startsWith(given))
+      const found = (await this.store.channels()).filter(channel => channel.startsWith(given))
       if (found.length === 1) return found[0]!
       throw new MupibError(
         'not_found',
         `this wallet has ${found.length === 0 ? 'no' : 'more than one'} channel ${given}`,
       )
     }
-    const unsettled = channels.filter(channel => this.store.certified(channel)?.status.state !== 'settled')
+    const unsettled = await this.store.unsettled()
     const opened = unsettled.filter(channel => this.store.certified(channel))
     const open = opened.length > 0 ? opened : unsettled
     if (open.length === 1) return open[0]!

@@ -123,13 +123,14 @@ export class WalletStore {
 
   async tokens(): Promise<OwnToken[]> {
     const groups = new Map<string, TokenGroup>()
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.walletGroup)))
-      groups.set(toHex(key.subarray(1)), decodeGroup(row).group)
     const tokens: OwnToken[] = []
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.walletToken))) {
       const reader = new Reader(row)
       const signature = Uint8Array.from(reader.fixed(signatureBytes))
-      const group = groups.get(toHex(key.subarray(1, -8)))!
+      const name = toHex(key.subarray(1, -8))
+      // only the groups of these tokens: the store keeps those of every withdrawal
+      const group = groups.get(name) ?? this.group(toHex(key.subarray(1, 33)), numberOfKey(key.subarray(0, -8)))!.group
+      groups.set(name, group)
       tokens.push({ group, index: numberOfKey(key), signature, state: decodeState(reader) })
     }
     return tokens
