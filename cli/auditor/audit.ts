@@ -40,6 +40,8 @@ export interface Audit {
   readonly checks: readonly Check[]
   readonly settlements: readonly SettledRow[]
   readonly redemptions: readonly RedeemedRow[]
+  /** Settled payments that no block has decided yet; their tokens are not redeemed. Worth in minor units. */
+  readonly undecided: { readonly count: number; readonly amount: string }
 }
 
 /** Faults that are listed; any more are only counted. */
@@ -64,6 +66,8 @@ export type AuditPosition =
 /** Its checks cover only its own rows. */
 export interface AuditPage extends Partial<Pick<Audit, 'settlements' | 'redemptions'>> {
   readonly checks: readonly Check[]
+  /** Of a page of blocks: their number, and the number and worth of the settled payments in them. */
+  readonly decided?: { readonly blocks: number; readonly payments: number; readonly worth: string }
   readonly next?: AuditPosition
 }
 
@@ -85,11 +89,19 @@ export async function wholeAudit(name: string, pageAt: (at: AuditPosition) => Pr
     const earlier = checks.get(part.check)
     checks.set(part.check, earlier ? joined(earlier, part) : part)
   }
+  const settlements = pages.flatMap(page => page.settlements ?? [])
+  const decided = pages.flatMap(page => page.decided ?? [])
+  const worthOf = (rows: readonly { worth: string }[]): bigint =>
+    rows.reduce((sum, { worth }) => sum + BigInt(worth), 0n)
   return {
     auditor: { name },
     checks: [...checks.values()],
-    settlements: pages.flatMap(page => page.settlements ?? []),
+    settlements,
     redemptions: pages.flatMap(page => page.redemptions ?? []),
+    undecided: {
+      count: decided.reduce((left, { payments }) => left - payments, settlements.length),
+      amount: String(worthOf(settlements) - worthOf(decided)),
+    },
   }
 }
 
@@ -106,7 +118,7 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
   const unproved: string[] = []
   const unbalanced: string[] = []
   const redemptions: RedeemedRow[] = []
-  const sums = { blocks: 0, proved: 0, settled: 0n, accounted: 0n, consumed: 0n, received: 0n }
+  const sums = { blocks: 0, proved: 0, payments: 0, settled: 0n, accounted: 0n, consumed: 0n, received: 0n }
   const blocks: (BlockOf & { record: string })[] = []
   for await (const { user, number, books } of auditor.blockBooks(undefined, after)) {
     blocks.push({ user, number, record: books.record })
@@ -118,6 +130,7 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
       sums.proved += 1
       sums.consumed += consumed
     }
+    sums.payments += books.settled
     sums.received += books.received
     sums.settled += books.paid + books.margin
     sums.accounted += books.received + books.covered
@@ -148,6 +161,7 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
       checkOf('banks have paid or owe what was received', sums.received, owed, []),
     ],
     redemptions,
+    decided: { blocks: sums.blocks, payments: sums.payments, worth: String(sums.settled) },
     next: last ? { of: 'blocks', after: { user: last.user, number: last.number } } : { of: 'settlements' },
   }
 }

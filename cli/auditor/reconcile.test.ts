@@ -35,6 +35,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   const account = toHex(auditor.home.key.publicKey)
   for (let row = 0; row < statementRowsMax; row++) await world.bank.deposit(account, createAmount(1n), `row ${row}`)
   for (const price of [2n, 3n]) await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price })
+  expect((await auditBooks(auditor, 1)).undecided).toEqual({ count: 2, amount: '5' })
   await auditor.queues.flush()
   await auditor.outbox.settled()
   const { dir } = world.net
@@ -60,7 +61,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   expect(good.checks.filter(({ holds }) => !holds)).toEqual([])
   expect(good).toMatchObject({
     holds: true,
-    inFlight: { transfers: { count: 0 }, redemptions: { count: 0 }, sales: 0 },
+    inFlight: { undecided: { count: 0, amount: '0' }, transfers: { count: 0 }, redemptions: { count: 0 }, sales: 0 },
   })
   // payments after the first audit are no difference
   const later = vi.fn(async () => audit).mockResolvedValueOnce({ ...audit, settlements: [], redemptions: [] })

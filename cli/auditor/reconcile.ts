@@ -9,6 +9,7 @@ import { type BankBooks, type OthersBooks, othersBooks, type SaleRow } from './o
 export interface Reconciled {
   readonly checks: readonly Check[]
   readonly inFlight: {
+    readonly undecided: Audit['undecided']
     readonly transfers: { readonly count: number; readonly amount: string }
     readonly redemptions: { readonly count: number; readonly amount: string }
     readonly sales: number
@@ -95,7 +96,7 @@ export function auditIn(output: Output): Promise<Audit> {
   return withAuditor(output, operations =>
     wholeAudit(openAuditorHome(output.dir).name, async at => {
       const page = await operations.audit(at)
-      counts.blocks += at.of === 'blocks' ? Number(page.checks[0]!.expected) : 0
+      counts.blocks += page.decided?.blocks ?? 0
       counts.payments += page.settlements?.length ?? 0
       if (page.next?.of === at.of) output.progress(`checked ${counts.blocks} blocks and ${counts.payments} payments`)
       return page
@@ -139,7 +140,12 @@ function compareAll(audit: Audit, { banks, vendors, unchecked }: OthersBooks, ne
   const counted = (amounts: readonly string[]) => ({ count: amounts.length, amount: sumOf(amounts).toString() })
   return {
     checks,
-    inFlight: { transfers: counted(openTransfers), redemptions: counted(openRedemptions), sales },
+    inFlight: {
+      undecided: audit.undecided,
+      transfers: counted(openTransfers),
+      redemptions: counted(openRedemptions),
+      sales,
+    },
     unchecked,
     holds: unchecked.length === 0 && checks.every(({ holds }) => holds),
   }
