@@ -77,7 +77,10 @@ export function addTrust(auditor: Command): void {
       'mupib auditor trust alice --out trust.json && mupib verify trust.json --genesis .mupib/genesis.json',
     )
     .does(async (output, user: string | undefined, options: { explain?: boolean; out?: string }) => {
-      if (user === undefined && options.out !== undefined) throw new MupibError('usage', '--out needs a user')
+      if (user === undefined && (options.explain || options.out !== undefined))
+        throw new MupibError('usage', '--explain and --out need a user', {
+          hint: 'mupib auditor trust alice --explain',
+        })
       await withAuditor(output, async operations => {
         if (user === undefined) return output.result(await operations.trust(), trustTable)
         const trust = await operations.trustOf(user)

@@ -77,7 +77,9 @@ function addOpen(channel: Command): void {
         const { MupibError } = await import('../../proto/errors.ts')
         throw new MupibError('usage', 'with whom? --vendor NAME, or --channel for one that was begun')
       }
-      output.progress('the vendor accepts, the bank holds the money, the ledger opens the channel')
+      output.progress(
+        'waiting for the vendor to accept, the bank to hold the money, and the ledger to open the channel',
+      )
       const opened = await openChannel(
         whose,
         channel !== undefined

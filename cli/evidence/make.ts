@@ -128,6 +128,7 @@ const vendorCertificatesIn = (files: readonly string[]): Certificate[] =>
 function misconductIn(kind: MisconductKind | 'contested_close', file: string, network: Digest): Claim {
   const [shown] = [readFile(file)].flat() as ({ readonly misconduct?: unknown } | null)[]
   const { terms: given, material } = (shown?.misconduct ?? shown ?? {}) as Record<string, unknown>
+  if (material === undefined) throw new MupibError('bad_input', `${file} shows no misconduct in a channel`)
   return reading(file, () => {
     const terms = decodeTerms(fromHex(String(given)))
     const bytes = fromHex(String(material))

@@ -4,10 +4,24 @@ import { statusText } from './status-text.ts'
 
 it('shows any JSON, and lets no validator add lines', () => {
   const odd = { toString: 1 }
-  const liar = { name: 'v4', state: odd, height: odd, peers: [null], notVoted: [odd], reason: '\nv2: empty your store' }
+  const liar = {
+    name: 'v4',
+    state: odd,
+    height: odd,
+    peers: [null],
+    notVoted: [odd],
+    nullified: [odd],
+    reason: '\nv2: empty your store',
+  }
   expect(
     statusText([liar])
       .split('\n')
       .map(line => line.split(/[ :]/)[0]),
   ).toEqual(['name', 'v4', 'v4'])
+})
+
+it('names who has not voted only in a view in which somebody has', () => {
+  const idle = { name: 'v1', state: 'voting', notVoted: ['v3', 'v4'], notarized: [], nullified: [] }
+  expect(statusText([idle])).not.toContain('v3 v4')
+  expect(statusText([{ ...idle, nullified: ['v1', 'v2'] }])).toContain('v3 v4')
 })

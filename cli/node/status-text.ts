@@ -19,13 +19,21 @@ export const progressColumns: readonly Column<Json>[] = [
   { head: 'peers', cell: row => peersText(row.peers) },
 ]
 
+const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [])
+
+/** In a view without work nobody votes, and nobody is missing. */
+function notVotedText({ notVoted, notarized, nullified }: Json): string {
+  const isIdle = listOf(notarized).length + listOf(nullified).length === 0
+  return isIdle ? '' : listOf(notVoted).map(shown).join(' ')
+}
+
 /** Formats validators' status as a table, with the reasons below it. */
 export function statusText(rows: readonly Json[]): string {
   const lines = table(rows, [
     { head: 'name', cell: row => shown(row.name) },
     { head: 'state', cell: row => shown(row.state) },
     ...progressColumns,
-    { head: 'not voted', cell: row => (Array.isArray(row.notVoted) ? row.notVoted.map(shown).join(' ') : '') },
+    { head: 'not voted', cell: notVotedText },
   ])
   const reasons = rows.filter(row => row.reason !== undefined).map(row => `${shown(row.name)}: ${shown(row.reason)}`)
   // or one could add lines in the name of others

@@ -1,5 +1,6 @@
 // The folder of a bank, auditor, vendor or user: config, key, certificate, store, and run.json of the running
 // process.
+import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { readGenesis, readIdentity } from '../../node/config.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
@@ -13,6 +14,7 @@ import { besideFile, readBytes, readConfig, statOf } from './files.ts'
 import type { Identity } from './identity.ts'
 import { Members } from './members.ts'
 import { type RunInfo, readRunFile } from './run-file.ts'
+import { someOf } from './services.ts'
 
 export type MemberRole = 'bank' | 'auditor'
 export type PartyRole = MemberRole | 'vendor' | 'user'
@@ -73,10 +75,24 @@ export function partyConfigFile(dir: string, role: PartyRole, folder: string = r
       hint: "name the network's directory with --dir",
     })
   }
+  const names = role === 'user' || role === 'vendor' ? namesIn(join(dir, `${role}s`)) : []
+  if (names.length > 0)
+    throw new MupibError(
+      'bad_config',
+      folder === role ? `which ${role}?` : `${dir} has no ${role} ${basename(folder)}`,
+      {
+        hint: `name one with --${role}: ${someOf(names)}`,
+      },
+    )
   throw new MupibError('bad_config', `no config of ${role === 'auditor' ? 'an' : 'a'} ${role} in ${dir}`, {
-    hint: 'name the directory of a network with --dir, or make one with "mupib testnet up"',
+    hint:
+      role === 'user' && statOf(join(dir, 'genesis.json'))
+        ? 'mupib user create NAME'
+        : 'name the directory of a network with --dir, or make one with "mupib testnet up"',
   })
 }
+
+const namesIn = (folder: string): string[] => (statOf(folder)?.isDirectory() ? readdirSync(folder).sort() : [])
 
 /** Returns the name in the certificate beside a config; undefined if there is none yet. */
 function nameIn(file: string): string | undefined {

@@ -42,7 +42,8 @@ export function decideInSequence(
 }
 
 /** What to do about `store_behind`. */
-export const oldCopyHint = 'bring back the newest copy of the store; or, if there is none, start with --recover'
+export const oldCopyHint =
+  'bring back the newest copy of the store; or, if there is none, run its "serve" command with --recover'
 
 /** Compares a sequence with the ledger's last record. Throws `store_behind` (N3). */
 export function checkAgainstLedger(sequence: OwnSequence, ledger: Head, what: string): void {

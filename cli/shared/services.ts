@@ -27,11 +27,18 @@ function servicesIn(file: string): Record<string, unknown> {
   return listed
 }
 
+const namesMax = 10
+
+/** Lists names for a hint. */
+export const someOf = (names: readonly string[]): string =>
+  [...names.slice(0, namesMax), ...(names.length > namesMax ? ['…'] : [])].join(', ')
+
 /** Finds a service by its name. Throws `unreachable` if its address is unknown, `bad_config` if the file is damaged. */
 export function serviceNamed(servicesFile: string, name: string, role: Role): Peer {
-  const base = servicesIn(servicesFile)[name]
+  const listed = servicesIn(servicesFile)
+  const base = listed[name]
   if (typeof base === 'string' && /^https?:\/\/[^/]+\/?$/.test(base) && URL.canParse(base)) return { base, name, role }
   throw new MupibError('unreachable', `no address of the ${role} ${name} is known`, {
-    hint: `is it running? its address belongs into ${servicesFile}, as http://HOST:PORT without a path`,
+    hint: `${servicesFile} lists ${someOf(Object.keys(listed)) || 'nobody'}; an address belongs there as http://HOST:PORT without a path`,
   })
 }

@@ -107,6 +107,8 @@ it('a user buys from a vendor at the command line, with processes that come and 
   })
   const unreachable = await buy('--price', '5', '--deadline', '1')
   expect(failure(await at('user', 'balance', '--user', 'bob'))).toEqual([2, 'bad_certificate'])
+  for (const whose of [[], ['--user', 'alcie']])
+    expect((await at('user', 'balance', ...whose)).errors).toContain('name one with --user: alice, bob')
   expect([unreachable.exitCode, failure(unreachable)]).toMatchObject([3, [3, 'unreachable']])
 
   expect(json(await at('user', 'return', '--count', '3', '--user', 'alice'))).toMatchObject({

@@ -81,6 +81,10 @@ export async function createWallet(
       hint: 'lower-case letters, digits, dots and dashes, at most 32',
     })
   const genesisFile = join(network, 'genesis.json')
+  if (!statOf(genesisFile))
+    throw new MupibError('bad_genesis', `there is no network in ${network}`, {
+      hint: 'name its directory with --dir, or make one with "mupib testnet up"',
+    })
   const settings = settingsFor(readGenesis(genesisFile), chosen)
   // genesis lacks members that were admitted later, so a chosen name is looked up among the addresses
   for (const role of ['bank', 'auditor'] as const)

@@ -55,7 +55,9 @@ function checkFounders(founders: readonly Founder[]): void {
   checkAddresses(founders)
   for (const role of ['validator', 'bank', 'auditor'] as const)
     if (!founders.some(founder => founder.role === role))
-      throw new MupibError('usage', `a network needs a ${role}`, { hint: `mupib key create NAME --role ${role} …` })
+      throw new MupibError('usage', `a network needs at least one ${role}`, {
+        hint: `mupib key create NAME --role ${role} …`,
+      })
 }
 
 /** Throws `usage` unless every port that a member will listen on exists and is its own on that host. */
