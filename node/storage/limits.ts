@@ -7,7 +7,7 @@ export const storeLimits = {
   /** Batch numbers in the ring of markers; two bytes of the key. */
   batchRing: 65_536,
   /**
-   * Bytes of tables whose checksums are verified at every start (about one second per GiB), newest files first;
+   * Bytes of tables whose checksums are verified at every start (one to three seconds per GiB), newest files first;
    * `check` verifies the rest. Even in the rest, a damaged value is never returned, but damage between values may
    * make LevelDB abort the process.
    */
