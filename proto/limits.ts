@@ -33,6 +33,8 @@ export const limits = {
   sealedOrdersBytes: 256 * KiB,
   /** Tokens in one token block or return. */
   blockTokens: 2_048,
+  /** Tokens in one payment that parties take. If one comes on top of a nearly full queue, the block still fits. */
+  paymentTokens: 1_024,
   /** Transactions in one token block. */
   blockTransactions: 4_096,
   /** Distinct (publication, holder) groups among a block's tokens. */

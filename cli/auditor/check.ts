@@ -7,9 +7,6 @@ import type { PresentedPayment } from '../shared/payment.ts'
 import { noWorth, totalOf, type Worth } from './exposure.ts'
 import type { PaymentFacts, RefusalReason } from './rules.ts'
 
-/** Tokens in one payment. If one comes on top of a nearly full queue, the block still fits into a record. */
-export const paymentTokensMax: number = limits.blockTokens / 2
-
 /** Returns what a payment's tokens are worth; undefined if a bank is unknown. */
 function worthOf({ tokens }: PresentedPayment, members: Members): Worth | undefined {
   const worth = new Map<string, bigint>()
@@ -28,7 +25,7 @@ export function staticRefusal(
 ): RefusalReason | undefined {
   const { auditor, details, tokens } = payment
   if (auditor !== name) return 'wrong_auditor'
-  if (tokens.length > paymentTokensMax) return 'too_many_tokens'
+  if (tokens.length > limits.paymentTokens) return 'too_many_tokens'
   // the ledger charges nobody for a token that occurs twice in one payment; if accepted, it would be paid for twice
   const serials = new Set(tokens.map(({ group, index }) => `${group.bank}/${group.publication}/${index}`))
   if (serials.size < tokens.length) return 'token_twice'

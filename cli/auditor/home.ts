@@ -6,7 +6,6 @@ import { limits } from '../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, trustModels } from '../../proto/records.ts'
 import { openActorHome } from '../shared/actor-home.ts'
 import type { FieldReader } from '../shared/config.ts'
-import { paymentTokensMax } from './check.ts'
 import type { AuditorHome, AuditorSettings } from './context.ts'
 
 const defaultW0 = 100
@@ -17,7 +16,7 @@ function readTerms(config: FieldReader): AuditorSettings['terms'] {
   const trust = config.object('trust')
   const terms = {
     // with one payment on top, a block still fits into a record
-    w0: trust.integer('w0', 1, limits.blockTokens - paymentTokensMax, defaultW0),
+    w0: trust.integer('w0', 1, limits.blockTokens - limits.paymentTokens, defaultW0),
     model: trust.oneOf('model', Object.keys(trustModels) as TrustModel[], 'neutral'),
     rounding: trust.oneOf('rounding', Object.keys(roundings) as Rounding[], 'floor'),
   }

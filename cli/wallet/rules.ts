@@ -164,9 +164,6 @@ export function totalsAfter(totals: Totals, event: WalletEvent): Totals {
   }
 }
 
-/** Tokens in one payment. An auditor accepts half of what a block may hold. */
-const paymentTokensMax = limits.blockTokens / 2
-
 /** Sorts tokens that expire first to the front, and keeps those issued together adjacent. */
 export function byAge(a: OwnToken, b: OwnToken): number {
   return a.group.payBy - b.group.payBy || a.group.publication - b.group.publication || a.index - b.index
@@ -188,10 +185,14 @@ export function chooseTokens(
       field: 'price',
     })
   const wanted = price / value
-  if (wanted > paymentTokensMax)
-    throw new MupibError('too_many', `${wanted} tokens in one payment where at most ${paymentTokensMax} are taken`, {
-      hint: 'pay in parts',
-    })
+  if (wanted > limits.paymentTokens)
+    throw new MupibError(
+      'too_many',
+      `${wanted} tokens in one payment where at most ${limits.paymentTokens} are taken`,
+      {
+        hint: 'pay in parts',
+      },
+    )
   const count = Number(wanted)
   const held = { free: 0, unchecked: 0, pledged: 0, returning: 0 }
   let fit = 0

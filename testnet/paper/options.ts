@@ -10,15 +10,14 @@ export function upToOne(text: string): number {
   return value
 }
 
-/** The most that a vendor takes in one payment. */
-const costMax = limits.blockTokens / 2
-
 /** Costs of products in tokens, for one vendor or, with commas, several. */
 export function tokenCounts(text: string): number[] {
   return text.split(',').map(part => {
     const value = /^\d{1,4}$/.test(part) ? Number(part) : 0
-    if (value < 1 || value > costMax)
-      throw new InvalidArgumentError(`A whole number of tokens from 1 to ${costMax}, or several with commas.`)
+    if (value < 1 || value > limits.paymentTokens)
+      throw new InvalidArgumentError(
+        `A whole number of tokens from 1 to ${limits.paymentTokens}, or several with commas.`,
+      )
     return value
   })
 }
