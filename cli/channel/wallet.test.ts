@@ -37,8 +37,10 @@ import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { run, silentFor } from '../testing/in-process.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
 import * as room from '../vendor/channel-offers.ts'
+import { VendorChannels } from '../vendor/channels.ts'
 import { Goods } from '../vendor/goods.ts'
 import { openVendorHome } from '../vendor/home.ts'
+import { VendorStore } from '../vendor/store.ts'
 import { openWalletHome } from '../wallet/home.ts'
 import { draftChannel } from './client.ts'
 import { noItem } from './client-rules.ts'
@@ -568,6 +570,17 @@ describe('a channel of a wallet', () => {
     const rows = [actorKey(actorPrefixes.unsettledListed), actorKey(actorPrefixes.unsettledChannel, open)]
     await store.database.write(rows.map(drop), { sync: false })
     expect(await store.unsettled()).toEqual([open])
+  })
+
+  it('is taken up by a till that starts before its open sales are, of which a user can leave thousands', async () => {
+    const pair = await Pair.start()
+    const [channels, sales] = [vi.spyOn(VendorChannels, 'open'), vi.spyOn(VendorStore.prototype, 'openSales')]
+    sales.mockImplementation(async () => {
+      expect(channels).toHaveResolved()
+      return []
+    })
+    await pair.restartTill()
+    expect(sales).toHaveBeenCalled()
   })
 
   it('is served no more by a vendor that missed its revocation, and is claimed under its next key', async () => {

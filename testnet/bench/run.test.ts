@@ -1,6 +1,6 @@
 // Benchmarks that could never end are refused before anything starts.
 import { expect, test } from 'vitest'
-import { runBenches } from './run.ts'
+import { checkGiven, runBenches } from './run.ts'
 
 test.for([
   ['degraded', 2],
@@ -10,4 +10,10 @@ test.for([
   const started = (line: string): never => expect.unreachable(line)
   const run = runBenches(name, { seconds: 1, warmUp: 0, validators }, started, new AbortController().signal)
   await expect(run).rejects.toMatchObject({ code: 'usage', hint: expect.stringContaining('--validators 4') })
+})
+
+test('an option is refused where it has no effect', () => {
+  const given = (option: string): boolean => option === 'warmUp'
+  expect(() => checkGiven('crypto', given)).toThrow('--warm-up has no effect on crypto')
+  checkGiven('throughput', given)
 })
