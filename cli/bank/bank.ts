@@ -279,12 +279,16 @@ export class Bank {
 
   /**
    * Issues and publishes tokens. Resolves once the publication is final. Repeating the order returns the same tokens.
+   * They are read within `inTurn`, because repeats that pile up while the ledger stands still are all woken at once.
    */
-  async issueFinal(request: IssueRequest): Promise<HandedOut & { readonly order: string }> {
+  async issueFinal(
+    request: IssueRequest,
+    inTurn = (read: () => Promise<HandedOut>) => read(),
+  ): Promise<HandedOut & { readonly order: string }> {
     const { publication, order } = await this.issue(request)
     // the order says best what became of it, also if only another caller was told of the ledger's refusal
     await this.publish(publication).finally(() => this.#issuing.checkRefused(request.holder, order))
-    return { order, ...this.handOut(publication, { holder: request.holder, order }) }
+    return { order, ...(await inTurn(async () => this.handOut(publication, { holder: request.holder, order }))) }
   }
 
   /**

@@ -1,11 +1,12 @@
 import { writeFileSync } from 'node:fs'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { sha256Hex } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { createAmount } from '../../proto/money.ts'
 import { signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { Admission } from '../shared/admission.ts'
 import type { Identity } from '../shared/identity.ts'
 import { paymentDigest, returnToJson } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
@@ -124,6 +125,20 @@ describe('accounts', () => {
 })
 
 describe('withdrawals', () => {
+  it('that have piled up while the ledger stood still are answered one after the other', async () => {
+    const user = await served.party('user', 10n)
+    const [issue, scan] = [vi.spyOn(served.bank, 'issue'), vi.spyOn(Admission.prototype, 'scan')]
+    onTestFinished(() => void vi.restoreAllMocks())
+    served.net.ledger.isHolding = true
+    const repeats = [1, 2, 3].map(() => served.withdraw(user, 6))
+    await vi.waitFor(() => expect(issue).toHaveResolvedTimes(3), 20_000)
+    // a scan must not wait for the ledger
+    expect(scan).not.toHaveBeenCalled()
+    served.net.ledger.release()
+    await Promise.all(repeats)
+    expect(scan).toHaveBeenCalledTimes(3)
+  })
+
   it('are debited once and give the same tokens again', async () => {
     const user = await served.party('user', 10n)
     const { withdrawn, tokens } = await served.withdraw(user, 6)

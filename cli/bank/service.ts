@@ -111,7 +111,9 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     '/withdrawals',
     { config: { access: ['user'], work: workOf.withdrawal }, schema: withdrawal },
     async request => {
-      const handed = await bank.issueFinal({ ...request.body, holder: holderOf(request) })
+      const handed = await bank.issueFinal({ ...request.body, holder: holderOf(request) }, read =>
+        server.scan(request, read),
+      )
       return { order: handed.order, ...handedOutToJson(handed), balance: bank.account(accountOf(request)).balance }
     },
   )
