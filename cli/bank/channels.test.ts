@@ -14,6 +14,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { digestOf } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
+import { createAmount } from '../../proto/money.ts'
 import { createProof, verifyProof } from '../../proto/proof.ts'
 import { type LedgerRecord, signRecord, unnumbered } from '../../proto/records.ts'
 import { createTestChannel, settleClaim, type TestChannel } from '../../proto/testing/channel.ts'
@@ -161,6 +162,22 @@ describe('a channel', () => {
     const swapped = { client: party.vendor, vendor: party.client }
     await expect(bank.openChannel(await agree({}, swapped))).rejects.toMatchObject({ code: 'wrong_role' })
     expect(balances(party)).toEqual([100n, 0n])
+  })
+
+  it('is refused while its client has 256 that are not paid out, at whichever vendors', async () => {
+    const first = await agree({ unit: 1n, paymentsMax: 1 })
+    const client = first.client
+    await bank.deposit(first.user, createAmount(200n), 'for many channels')
+    const vendors = [first.vendor, (await agree()).vendor]
+    const another = (at: number) => agree({ unit: 1n, paymentsMax: 1 }, { client, vendor: vendors[at % 2]! })
+    const open = await Promise.all(Array.from({ length: 256 }, (_, at) => another(at)))
+    await Promise.all(open.map(party => bank.openChannel(party)))
+    await expect(bank.openChannel(first)).rejects.toMatchObject({ code: 'rate_limited' })
+    await reopen()
+    await expect(bank.openChannel(first)).rejects.toMatchObject({ code: 'rate_limited' })
+    await Promise.all(open.map(party => bank.channels.close(party.channel, party.joint(0))))
+    await bank.openChannel(first)
+    await bank.channels.close(first.channel, first.joint(0))
   })
 
   it('is a fault of the books if its escrow is not what it is due', async () => {

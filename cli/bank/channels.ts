@@ -35,6 +35,7 @@ import { fundsError, noAccountError } from './errors.ts'
 import { collectDebt } from './lost-tokens.ts'
 import { isFormerKey } from './reputation.ts'
 import { checkReputation } from './reputation-store.ts'
+import { UnsettledChannels } from './unsettled-channels.ts'
 
 const settle: ChannelClaim = { form: 'settle' }
 
@@ -50,6 +51,7 @@ export class Channels implements ChannelOwner {
   readonly #asks = new TurnOfEach<'due'>(askedAtOnce)
   /** An opening counts against its client's share only once it is submitted, so few may be past the check at once. */
   readonly #openings = new TurnOfEach<AccountId>(32)
+  readonly #unsettled = new UnsettledChannels()
   readonly #alarm = new Alarm({
     next: () => this.#nextDue(),
     ring: () => this.#askDue(),
@@ -74,9 +76,12 @@ export class Channels implements ChannelOwner {
     this.#isRecovered = channels.isRecovered()
     await this.book.resume(await this.#client.height())
     await this.#context.books.run(() => this.#settleAllLost())
-    // what was refused before this start may be taken now, as under a renewed certificate
-    for await (const { channel } of channels.due())
-      if ((channels.file(channel)!.status?.windowEnd ?? 0) < Date.now()) void this.#ask(channel)
+    for await (const { channel } of channels.due()) {
+      const file = channels.file(channel)!
+      this.#unsettled.note(file)
+      // what was refused before this start may be taken now, as under a renewed certificate
+      if ((file.status?.windowEnd ?? 0) < Date.now()) void this.#ask(channel)
+    }
     await this.#alarm.set()
   }
 
@@ -122,6 +127,7 @@ export class Channels implements ChannelOwner {
     await this.#checkParty(terms.vendor, 'vendor')
     await this.#context.checkUnpledged(toHex(terms.client), channelEscrow(terms))
     this.#context.shares.check(toHex(terms.client))
+    this.#unsettled.checkRoom(terms.client)
     const signatures = { ...request.signatures, bank: signChannel(channel, 'bank', home.key) }
     const file = signedFile(channel, terms, signatures, terms.openBy)
     const draft = this.#context.draft()
@@ -131,6 +137,7 @@ export class Channels implements ChannelOwner {
     draft.add(...channels.putFile(file, undefined))
     // BE1: the signature is in the file, and nobody sees it before this is on disk
     await this.#context.write(draft.operations)
+    this.#unsettled.note(file)
     this.#context.log({ kind: 'channel_signed', channel, escrow })
     await this.#alarm.set()
     return file
@@ -205,6 +212,7 @@ export class Channels implements ChannelOwner {
       if (file.status?.contestedAt !== undefined) this.#contested(draft, file)
     }
     await this.#context.write(draft.operations)
+    for (const { file } of changes) this.#unsettled.note(file)
     // what has come back may be owed
     await this.settleLost(changes.flatMap(({ payout }) => (payout ? [payout.client, payout.vendor] : [])))
     if (changes.length > 0) await this.#alarm.set()
