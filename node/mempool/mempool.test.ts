@@ -3,6 +3,7 @@ import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { type RecordKind, type SignedRecord, signRecord } from '../../proto/records.ts'
+import { spend, World } from '../testing/ledger-state.ts'
 import { type Head, Mempool } from './mempool.ts'
 import type { ProposalLimits } from './selection.ts'
 
@@ -383,4 +384,15 @@ it('counts a record that came twice by the copy that it keeps', () => {
   mempool.add(signed, 's')
   mempool.remove([signed.digest])
   expect(mempool.add({ ...signed, bytes: new Uint8Array(limits.poolBytesPerClient) }, 's')).toBe('full')
+})
+
+it.each([
+  ['side by side', 1, 4],
+  ['in segments of their own', 128, 2],
+])('counts 128 tokens that lie %s by the state that they make a validator read', (_, apart, proposed) => {
+  const world = new World()
+  const [token] = world.publication(1, 'ann').tokens
+  const tokens = Array.from({ length: 128 }, (_, at) => ({ ...token!, index: at * apart }))
+  const blocks = [1, 2, 3, 4].map(() => world.block('ann', [spend('ann', tokens)]))
+  expect(choose(poolOf(blocks), { ...roomy, tokens: 2_048 })).toHaveLength(proposed)
 })

@@ -2,8 +2,8 @@
 // and 2). Pure: no clock, no I/O. Records were checked before they came here.
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import { channelChecks, type SignedRecord, spentTokens } from '../../proto/records.ts'
-import { type ChainView, type ProposalLimits, Selection } from './selection.ts'
+import { channelChecks, type SignedRecord } from '../../proto/records.ts'
+import { type ChainView, type ProposalLimits, Selection, weightOf } from './selection.ts'
 
 /** The last decided record of a member's sequence. */
 export interface Head {
@@ -21,7 +21,8 @@ export interface RecordSequence {
 export interface Held {
   readonly signed: SignedRecord
   readonly sequence: string
-  readonly tokens: number
+  /** What it counts toward the tokens of a proposal. */
+  readonly weight: number
   /** Signature checks that a block is expected to need for it. */
   readonly checks: number
   /** Not work yet, because its signatures are being checked ahead of the vote. */
@@ -157,7 +158,7 @@ export class Mempool {
       this.#proposedOnly.delete(digest)
       return 'added'
     }
-    const cost = { tokens: spentTokens(signed), checks: channelChecks(record) }
+    const cost = { weight: weightOf(signed), checks: channelChecks(record) }
     this.#held.set(digest, { signed, sequence, ...cost, isWithheld: false, isProposedOnly })
     const numbers = this.#sequences.get(sequence) ?? new Map<number, Digest[]>()
     const same = numbers.get(record.number)

@@ -1,7 +1,9 @@
 // Chooses the records of one proposal (rule 2): every sequence in order, within the limits of a block. Pure.
 import type { Digest } from '../../proto/hash.ts'
-import { countedBytes, recordKinds } from '../../proto/records.ts'
+import { limits } from '../../proto/limits.ts'
+import { countedBytes, hasPayments, packedPayments, recordKinds, type SignedRecord } from '../../proto/records.ts'
 import type { BlockLimits } from '../ledger/execute.ts'
+import { segmentTokens } from '../ledger/rows.ts'
 import type { Head, Held } from './mempool.ts'
 
 /** What choosing needs to know about the parent's state and the unfinalized blocks below. */
@@ -20,6 +22,27 @@ export interface ProposalLimits extends Omit<BlockLimits, 'quietMs' | 'budget'> 
   readonly perClient: number
   /** The other limits, as a part of a full block. */
   readonly part: number
+}
+
+/** What a segment of the state counts, in tokens. A proposal then reads 2,048 segments at most, as a single record may. */
+const segmentWeight = limits.proposalTokens / limits.blockTokens
+/** Leaves room for other clients beside the heaviest record, but not for a second one. */
+const weightMost = (limits.proposalTokens * 3) / 4
+
+/**
+ * Returns what a record counts toward the tokens of a proposal (P6): its own, or more if they lie far apart. A token in a
+ * segment of its own takes a hundred times as long as one among its neighbours, and needs no signature check.
+ */
+export function weightOf(signed: SignedRecord): number {
+  if (!hasPayments(signed)) return 0
+  const payments = packedPayments(signed)
+  const segments = new Set<number>()
+  for (let payment = 0; payment < payments.count; payment++)
+    for (let left = payments.sizeOf(payment), token = payments.first(payment); left > 0; left--) {
+      segments.add(Math.floor(payments.index(token) / segmentTokens) * limits.blockGroups + payments.group(token))
+      token = payments.after(token)
+    }
+  return Math.max(payments.tokens, Math.min(weightMost, segments.size * segmentWeight))
 }
 
 const numberName = ({ sequence, signed }: Held, number: number): string =>
@@ -132,24 +155,24 @@ export class Selection {
     this.#numbers.add(numberName(held, record.number))
     this.#perClient.set(record.signer, ofClient + 1)
     this.#used.bytes += bytes
-    this.#used.tokens += held.tokens
+    this.#used.tokens += held.weight
     this.#used.checks += held.checks
     // A record that does not follow the head will be refused, so it does not advance the plan.
     const follows = record.number === head.number + 1 && record.previous === head.digest
     if (follows) this.#planned.set(held.sequence, { number: record.number, digest })
     this.#successors.delete(held.sequence)
     const { records, bytes: bytesMost, tokens, checks, part } = this.#most
-    return part * Math.max(1 / records, bytes / bytesMost, held.tokens / tokens, held.checks / checks)
+    return part * Math.max(1 / records, bytes / bytesMost, held.weight / tokens, held.checks / checks)
   }
 
   /** There is always room for at least one record, however little the leader wants to propose. */
-  #fits({ signed, tokens, checks }: Held): boolean {
+  #fits({ signed, weight, checks }: Held): boolean {
     const { bytes, tokens: tokensUsed, checks: checksUsed } = this.#used
     return (
       this.#chosen.size === 0 ||
       (this.#chosen.size < this.#most.records &&
         bytes + countedBytes(signed) <= this.#most.bytes &&
-        tokensUsed + tokens <= this.#most.tokens &&
+        tokensUsed + weight <= this.#most.tokens &&
         checksUsed + checks <= this.#most.checks)
     )
   }
