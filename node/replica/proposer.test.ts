@@ -80,7 +80,7 @@ describe('after invalid proposals of its own', () => {
       ledger.proposer.ownProposalRefused()
       expect(proposal(ledger)).toEqual(records)
     }
-    ledger.proposer.ownViewEnded(true)
+    ledger.proposer.ownViewEnded(1, true)
     expect(proposal(ledger)).toEqual(all)
   })
 
@@ -91,7 +91,7 @@ describe('after invalid proposals of its own', () => {
     ledger.mempool.add(claimed, 'claims')
     ledger.mempool.markReady(claimed.digest)
     const proposed = [1, 2].flatMap(() => {
-      ledger.proposer.ownViewEnded(true)
+      ledger.proposer.ownViewEnded(1, true)
       ledger.proposer.ownProposalRefused()
       return proposal(ledger)
     })
@@ -165,12 +165,15 @@ it('a leader proposes half as much after each view of its own that timed out, ne
   const proposed = (): number => proposal(ledger).length
   const { proposalRecords } = genesis.limits
   expect(proposed()).toBe(16)
+  let view = 0
   for (let most = proposalRecords / 2; most >= proposalRecords / 64; most /= 2) {
-    proposer.ownViewEnded(false)
+    proposer.ownViewEnded(++view, false)
+    // a late notarization changes nothing
+    proposer.ownViewEnded(view, true)
     expect(proposed()).toBe(Math.min(16, most))
   }
-  for (let view = 0; view < 100; view++) proposer.ownViewEnded(false)
+  for (let count = 0; count < 100; count++) proposer.ownViewEnded(++view, false)
   expect(proposed()).toBeGreaterThan(0)
-  for (let view = 0; view < 6; view++) proposer.ownViewEnded(true)
+  for (let count = 0; count < 6; count++) proposer.ownViewEnded(++view, true)
   expect(proposed()).toBe(16)
 })

@@ -28,6 +28,8 @@ export class Proposer {
   readonly #options: ProposerOptions
   /** How much this node proposes, as a part of what genesis allows. */
   #share = 1
+  /** The last view of this node that timed out. */
+  #timedOutIn = 0
   /** Consecutive proposals of this node that were invalid. */
   #invalid = 0
   /** All of them so far. It says whose turn it is, so that no client is always first after one. */
@@ -134,11 +136,13 @@ export class Proposer {
 
   /**
    * Proposes half as much after one of this node's views timed out, and twice as much, up to the limits, after one
-   * that did not.
+   * that did not. A block that is notarized after its view has timed out was still too slow.
    */
-  ownViewEnded(inTime: boolean): void {
-    if (inTime) this.#invalid = 0
-    this.#share = inTime ? Math.min(1, this.#share * 2) : Math.max(smallestShare, this.#share / 2)
+  ownViewEnded(view: number, isNotarized: boolean): void {
+    if (isNotarized) this.#invalid = 0
+    if (view <= this.#timedOutIn) return
+    if (!isNotarized) this.#timedOutIn = view
+    this.#share = isNotarized ? Math.min(1, this.#share * 2) : Math.max(smallestShare, this.#share / 2)
   }
 
   /**

@@ -305,7 +305,7 @@ export class Replica {
     if (event.type !== 'timedOut' && event.type !== 'notarized' && event.type !== 'rejected') return
     if (leaderOf(event.view, genesis.validators.length) !== self) return
     if (event.type === 'rejected') this.#proposer.ownProposalRefused()
-    else this.#proposer.ownViewEnded(event.type === 'notarized')
+    else this.#proposer.ownViewEnded(event.view, event.type === 'notarized')
   }
 
   // Input from other validators
