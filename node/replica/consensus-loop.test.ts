@@ -66,6 +66,22 @@ function loopOver(answers: (input: Input) => readonly Effect[], change: Partial<
 }
 
 describe('a turn', () => {
+  it('ends before it chooses records for a second time', async () => {
+    const next = (view: number): Effect[] => [
+      persist,
+      view < 3 ? { type: 'build', view: view + 1, parent: zeroDigest } : send,
+    ]
+    const { loop, log, until } = loopOver(input => next(input.type === 'built' ? input.view : 0), {
+      build: view => {
+        log.push(`build ${view}`)
+        return [zeroDigest]
+      },
+    })
+    loop.push(start)
+    await until('broadcast')
+    expect(log.slice(0, 4)).toEqual(['build 1', 'write 2', 'written', 'build 2'])
+  })
+
   it('has everything on disk before it sends, whatever the order of the effects', async () => {
     const { loop, log, until } = loopOver(() => [send, persist])
     loop.push(start)

@@ -205,17 +205,21 @@ export class ConsensusLoop {
   #stepAll(): Effect[] {
     let effects: Effect[] = []
     const inputs = this.#inputs.splice(0)
+    let hasProposed = false
     for (let i = 0; i < inputs.length; i++) {
       const { input, origin } = inputs[i]!
       for (const effect of this.#ports.step(input, this.#ports.now(), origin)) {
-        if (effect.type === 'build') {
-          const records = this.#ports.build(effect.view, effect.parent)
-          const built = ownInput({ type: 'built', view: effect.view, parent: effect.parent, records })
+        if (effect.type === 'build' && hasProposed) {
+          // A single validator is its own quorum, and would decide all that waits without a pause.
+          this.runExclusive(async () => [this.#build(effect)])
+        } else if (effect.type === 'build') {
+          const built = this.#build(effect)
+          hasProposed = built.records.length > 0
           // A commit in this turn may turn what cannot be taken into something that is no longer work, but says so
           // only once it is written.
-          const isWaiting = records.length === 0 && effects.some(({ type }) => type === 'commit')
-          if (isWaiting) this.#inputs.push(built)
-          else inputs.push(built)
+          const isWaiting = !hasProposed && effects.some(({ type }) => type === 'commit')
+          if (isWaiting) this.#inputs.push(ownInput(built))
+          else inputs.push(ownInput(built))
         } else if (effect.type === 'execute') {
           const answer = this.#ports.execute(effect.block)
           if (answer) inputs.push(ownInput(answer))
@@ -226,6 +230,10 @@ export class ConsensusLoop {
       }
     }
     return effects
+  }
+
+  #build({ view, parent }: Extract<Effect, { type: 'build' }>): Extract<Input, { type: 'built' }> {
+    return { type: 'built', view, parent, records: this.#ports.build(view, parent) }
   }
 
   #perform(effect: Effect): void {

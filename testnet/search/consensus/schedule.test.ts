@@ -102,7 +102,7 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'refused-proposed-again': [55, 'bug'],
   'waiting-not-reconsidered': [2549, 'I9'],
   'fetched-predecessor-missed': [5, 'bug'],
-  'empty-proposal-before-commit': [55, 'bug'],
+  'empty-proposal-before-commit': [551, 'bug'],
 }
 
 describe('planted bugs are found', () => {
