@@ -3,10 +3,13 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
+import { testGenesis } from '../../proto/testing/fixtures.ts'
 import { type ClientMessage, decodeClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
 import { networkLimits } from '../p2p/limits.ts'
 import type { Session } from '../p2p/sessions.ts'
+import { TestLedger } from '../testing/ledger.ts'
+import { withResolvers } from '../with-resolvers.ts'
 import { Clients, type ClientsPorts } from './clients.ts'
 
 it('does no work for a session that ended while its frames waited', async () => {
@@ -98,4 +101,28 @@ it('starts a follower anew that asks again under its id, however often', async (
     expect(await ask(1, { type: 'follow', fromHeight: 1, kinds: ['publication'] })).toEqual([
       { id: 1, type: 'followed', height: 2 },
     ])
+})
+
+it('reads no more of a block for a follower that has hung up', async () => {
+  const ledger = await TestLedger.open(await testGenesis())
+  await ledger.extend([ledger.publication(1), ledger.publication(1)])
+  await ledger.finalize()
+  const { chain } = ledger.home
+  const answer = vi.spyOn(chain, 'answer')
+  const [sent, drained] = [withResolvers(), withResolvers()]
+  const session = {
+    peerId: 'mallory',
+    isOpen: true,
+    bufferedBytes: 0,
+    send: () => sent.resolve(),
+    drained: () => drained.promise,
+  }
+  const ports = { inbox: new FairQueue(5), chain, status: () => ({ height: 1 }) }
+  const { onFrame, onClose } = new Clients(ports as unknown as ClientsPorts).open(session as unknown as Session)
+  await onFrame(encodeClientFrame({ id: 1, type: 'follow', fromHeight: 1, kinds: ['publication'] }))
+  await sent.promise
+  onClose?.('lost')
+  drained.resolve()
+  await setImmediate()
+  expect(answer).toHaveBeenCalledOnce()
 })

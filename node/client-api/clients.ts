@@ -270,8 +270,11 @@ export class Clients {
           // its requests.
           await this.#ports.inbox.run(client.session.peerId, async () => {
             const sends = this.#sendFollowed(client, id, follow, height)
-            // One block may hold more than may wait for a client.
-            while (!this.#timed(client, () => sends.next()).done) await client.session.drained()
+            while (client.follows.get(id) === follow && !this.#timed(client, () => sends.next()).done) {
+              // One block may hold more than may wait for a client.
+              await client.session.drained()
+              await this.#shares.rest(client.session.peerId)
+            }
           })
           if (follow.next === height) follow.next++
         }
