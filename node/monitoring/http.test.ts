@@ -97,3 +97,14 @@ it('keeps no long page for a reader that does not read', async () => {
   vi.advanceTimersByTime(10_000)
   await expect(page.toArray()).rejects.toMatchObject({ code: 'ECONNRESET' })
 })
+
+it('gives the place of the oldest reader of events to one too many', async () => {
+  const { url, socket } = await listen()
+  const ended = once(socket.resume(), 'close')
+  for (let count = 0; count < 32; count++) {
+    const [events] = await once(http.get(`${url}/events`, { agent: false }), 'response')
+    events.on('error', () => {})
+  }
+  await ended
+  await until(() => listeners.size === 32)
+})

@@ -1,4 +1,5 @@
 // A validator's read-only pages on loopback: status, metrics, blocks, tokens, evidence and a stream of events.
+import type { ServerResponse } from 'node:http'
 import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
 import { networkLimits } from '../p2p/limits.ts'
@@ -51,6 +52,8 @@ export interface NodeReader {
 
 const blocksMost = 100
 const eventBacklogBytes = 128 * 1024
+/** Each event is written to each reader at once. One more takes the place of the oldest. */
+const eventReadersMost = 32
 /** A page of so many characters or more has to be read within so many milliseconds. */
 const longPage = { length: 64 * 1024, limitMs: 10_000 } as const
 
@@ -83,10 +86,13 @@ export async function startHttp(
       error: known ? known.toJSON() : { code: code < 500 ? 'usage' : 'bug', message: (error as Error).message },
     })
   })
-  addPages(server, reader)
-  addEvents(server, reader)
+  const pages = new Pages()
+  addPages(server, reader, pages)
+  addEvents(server, reader, pages)
   return { url: await listenAt(server, address), stop: () => server.close() }
 }
+
+type Share = 'chain' | 'status' | 'metrics'
 
 /**
  * Makes pages one at a time, in a share of the thread's time, because anybody may ask for them and consensus needs the
@@ -94,41 +100,45 @@ export async function startHttp(
  * flooded.
  */
 class Pages {
-  readonly #turns = new TurnOfEach<string>()
+  readonly #turns = new TurnOfEach<Share>()
   readonly #shares = new TimeShares()
 
-  json(reply: FastifyReply, make: () => unknown, share = 'chain'): Promise<string> {
-    return this.text(reply, share, async () => ({
-      contentType: 'application/json; charset=utf-8',
-      text: JSON.stringify(await make()),
-    }))
-  }
-
-  text(reply: FastifyReply, share: string, make: NodeReader['metrics']): Promise<string> {
-    const { socket } = reply.request.raw
+  /** Runs a task in the turn of its share, unless the reader has gone by then. */
+  inTurn<T>({ request }: FastifyReply, share: Share, task: () => T | Promise<T>): Promise<T | ''> {
     return this.#turns.run(share, async () => {
       await this.#shares.rest(share)
-      if (socket.destroyed) return ''
+      if (request.raw.socket.destroyed) return ''
       const begun = performance.now()
       try {
-        const { contentType, text } = await make()
-        if (text.length >= longPage.length) {
-          const cut = setTimeout(() => socket.destroy(), longPage.limitMs).unref()
-          reply.raw.once('close', () => clearTimeout(cut))
-        }
-        void reply.type(contentType)
-        return text
+        return await task()
       } finally {
         this.#shares.chargeSince(share, begun, networkLimits.requestChargeMs)
       }
     })
   }
+
+  json(reply: FastifyReply, make: () => unknown, share: Share = 'chain'): Promise<string> {
+    return this.inTurn(reply, share, async () => {
+      const text = JSON.stringify(await make())
+      if (text.length >= longPage.length) {
+        const cut = setTimeout(() => reply.raw.destroy(), longPage.limitMs).unref()
+        reply.raw.once('close', () => clearTimeout(cut))
+      }
+      void reply.type('application/json; charset=utf-8')
+      return text
+    })
+  }
 }
 
-function addPages(server: FastifyInstance, reader: NodeReader): void {
-  const pages = new Pages()
+function addPages(server: FastifyInstance, reader: NodeReader, pages: Pages): void {
   server.get('/status', (_, reply) => pages.json(reply, () => reader.status(), 'status'))
-  server.get('/metrics', (_, reply) => pages.text(reply, 'metrics', () => reader.metrics()))
+  server.get('/metrics', (_, reply) =>
+    pages.inTurn(reply, 'metrics', async () => {
+      const { contentType, text } = await reader.metrics()
+      void reply.type(contentType)
+      return text
+    }),
+  )
   server.get<{ Querystring: { from?: number; limit?: number } }>(
     '/blocks',
     {
@@ -159,10 +169,9 @@ function addPages(server: FastifyInstance, reader: NodeReader): void {
 }
 
 /** Sends events as server-sent events. Cuts off a reader that does not keep up instead of buffering for it. */
-function addEvents(server: FastifyInstance, reader: NodeReader): void {
-  server.get('/events', (_request, reply) => {
-    reply.hijack()
-    const stream = reply.raw
+function addEvents(server: FastifyInstance, reader: NodeReader, pages: Pages): void {
+  const streams = new Set<ServerResponse>()
+  const follow = (stream: ServerResponse): void => {
     stream.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' })
     // a reader may disconnect at any time; without a listener, the last write to it would crash the process
     stream.on('error', () => {})
@@ -172,6 +181,10 @@ function addEvents(server: FastifyInstance, reader: NodeReader): void {
       else stream.write(`event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`)
     }
     tell({ type: 'status', ...reader.status() })
-    if (!stream.destroyed) stream.on('close', reader.subscribe(tell))
-  })
+    if (stream.destroyed) return
+    stream.on('close', reader.subscribe(tell)).on('close', () => streams.delete(stream))
+    const [oldest] = streams.add(stream)
+    if (streams.size > eventReadersMost && streams.delete(oldest!)) oldest!.destroy()
+  }
+  server.get('/events', (_request, reply) => pages.inTurn(reply, 'status', () => follow(reply.hijack().raw)))
 }
