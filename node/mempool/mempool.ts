@@ -335,7 +335,9 @@ export class Mempool {
       if (queue) queue.push(digest)
       else queues.set(client, [digest])
     }
-    for (const queue of queues.values()) queue.reverse()
+    // Taken from the end. Claims have deadlines, and customers decide how heavy the other records of their bank are.
+    const rank = (digest: Digest): number => Number(this.#held.get(digest)!.signed.record.kind === 'channelClose')
+    for (const queue of queues.values()) queue.reverse().sort((a, b) => rank(a) - rank(b))
     while (queues.size > 0) {
       const next = [...queues.keys()].reduce((least, client) => (client.served < least.served ? client : least))
       const share = selection.takeFrom(queues.get(next)!)

@@ -24,7 +24,7 @@ export interface ProposalLimits extends Omit<BlockLimits, 'quietMs' | 'budget'> 
   readonly part: number
 }
 
-/** What a segment of the state counts, in tokens. A proposal then reads 2,048 segments at most, as a single record may. */
+/** What a segment of the state counts, in tokens. A proposal then reads little more than the 2,048 that a single record may. */
 const segmentWeight = limits.proposalTokens / limits.blockTokens
 /** Leaves room for other clients beside the heaviest record, but not for a second one. */
 const weightMost = (limits.proposalTokens * 3) / 4

@@ -177,3 +177,15 @@ it('a leader proposes half as much after each view of its own that timed out, ne
   for (let count = 0; count < 6; count++) proposer.ownViewEnded(++view, true)
   expect(proposed()).toBe(16)
 })
+
+it('a claim waits for none of the records that its client has sent before', async () => {
+  const ledger = await TestLedger.open(genesis)
+  await submit(ledger, ...Array.from({ length: 16 }, () => ledger.publication(1)))
+  const claimed = claim('bank')
+  ledger.mempool.add(claimed, 'claims')
+  ledger.mempool.markReady(claimed.digest)
+  for (let view = 1; view <= 6; view++) ledger.proposer.ownViewEnded(view, false)
+  const proposed = proposal(ledger)
+  expect(proposed.length).toBeLessThan(17)
+  expect(proposed).toContain(claimed.digest)
+})
