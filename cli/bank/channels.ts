@@ -88,7 +88,7 @@ export class Channels implements ChannelOwner {
   /**
    * Puts the client's money into escrow, signs, and has the channel opened. Resolves once the ledger has opened it.
    * Repeating the request returns the same answer. Throws `bad_input`, `channel_terms`, `bad_signature`, `too_late`,
-   * `no_account`, `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, and the ledger's refusal.
+   * `no_account`, `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, `too_many`, and the ledger's refusal.
    */
   open(request: OpeningRequest): Promise<ChannelShown> {
     return this.#openings.run(toHex(request.terms.client), () => this.#openInTurn(request))
@@ -314,9 +314,10 @@ export class Channels implements ChannelOwner {
     let file: ChannelFile | undefined
     try {
       file = this.#context.channels.file(channel)!
-      // it may have been paid out since the list of those that are due was read
+      // it may have been paid out or opened since the list of those that are due was read
       if (isPaidOut(file)) await this.#putOff(file)
-      else await (file.status ? this.#settle(channel) : this.#open(file))
+      else if (Math.min(file.due ?? 0, file.status?.windowEnd ?? 0) < Date.now())
+        await (file.status ? this.#settle(channel) : this.#open(file))
     } catch (error) {
       const code = error instanceof MupibError ? error.code : 'bug'
       if (this.#isStopped) return

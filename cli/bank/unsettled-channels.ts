@@ -26,10 +26,10 @@ export class UnsettledChannels {
     else this.#ofClient.delete(client)
   }
 
-  /** Throws `rate_limited` unless the client with this key may have one more. */
+  /** Throws `too_many` unless the client with this key may have one more. */
   checkRoom(client: Uint8Array): void {
     const own = this.#ofClient.get(toHex(client))?.size ?? 0
     if (own >= (this.#count >= crowded.channels ? crowded.ofClientMax : ofClientMax))
-      throw new MupibError('rate_limited', `this client has ${own} channels at this bank`, { hint: 'close some first' })
+      throw new MupibError('too_many', `this client has ${own} channels at this bank`, { hint: 'close some first' })
   }
 }

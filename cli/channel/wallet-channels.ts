@@ -70,6 +70,7 @@ const defaultPayments = 1_000
 export const neverOpened: readonly ErrorCode[] = [
   'insufficient_funds',
   'blocked',
+  'too_many',
   'no_account',
   'wrong_role',
   'channel_terms',
