@@ -1,5 +1,4 @@
 // An auditor's operations for its operator: at the running service, or in this process on the auditor's store.
-
 import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'

@@ -49,10 +49,8 @@ export interface Decision {
 async function within<T>(client: LedgerClient, limitMs: number, work: () => Promise<T>): Promise<T> {
   const begun = performance.now()
   await reachLedger(client, limitMs)
-  const done = await atMost(
-    limitMs - (performance.now() - begun),
-    work().then(result => ({ result })),
-  )
+  const working = work().then(result => ({ result }))
+  const done = await atMost(Math.max(0, begun + limitMs - performance.now()), working)
   if (done) return done.result
   throw new MupibError(
     'timeout',

@@ -1,5 +1,4 @@
 // A bank's operations for its operator: at the running service, or in this process on the bank's store.
-
 import { bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'

@@ -76,14 +76,10 @@ export function partyConfigFile(dir: string, role: PartyRole, folder: string = r
     })
   }
   const names = role === 'user' || role === 'vendor' ? namesIn(join(dir, `${role}s`)) : []
-  if (names.length > 0)
-    throw new MupibError(
-      'bad_config',
-      folder === role ? `which ${role}?` : `${dir} has no ${role} ${basename(folder)}`,
-      {
-        hint: `name one with --${role}: ${someOf(names)}`,
-      },
-    )
+  if (names.length > 0) {
+    const message = folder === role ? `which ${role}?` : `${dir} has no ${role} ${basename(folder)}`
+    throw new MupibError('bad_config', message, { hint: `name one with --${role}: ${someOf(names)}` })
+  }
   throw new MupibError('bad_config', `no config of ${role === 'auditor' ? 'an' : 'a'} ${role} in ${dir}`, {
     hint:
       role === 'user' && statOf(join(dir, 'genesis.json'))

@@ -11,18 +11,10 @@ export const connectedValidators = (client: LedgerClient): number =>
 
 /** Waits until enough validators answer. Throws `unreachable` after `limitMs`. */
 export async function reachLedger(client: LedgerClient, limitMs: number): Promise<void> {
-  if (
-    await atMost(
-      limitMs,
-      client.ready().then(() => true),
-    )
-  )
-    return
-  throw new MupibError(
-    'unreachable',
-    `too few validators answer: ${connectedValidators(client)} after ${limitMs / 1_000} s`,
-    {
-      hint: 'are they running ("mupib testnet up")? are their addresses in the peers file right, and is this key admitted?',
-    },
-  )
+  const ready = client.ready().then(() => true)
+  if (await atMost(limitMs, ready)) return
+  const found = `${connectedValidators(client)} after ${limitMs / 1_000} s`
+  throw new MupibError('unreachable', `too few validators answer: ${found}`, {
+    hint: 'check that they run, that the peers file has their addresses, and that this key is admitted',
+  })
 }
