@@ -44,6 +44,9 @@ export interface Audit {
   readonly undecided: { readonly count: number; readonly amount: string }
 }
 
+/** Adds amounts that are given as text. */
+export const sumOf = (amounts: readonly string[]): bigint => amounts.reduce((sum, amount) => sum + BigInt(amount), 0n)
+
 /** Faults that are listed; any more are only counted. */
 const faultsMax = 20
 
@@ -91,8 +94,6 @@ export async function wholeAudit(name: string, pageAt: (at: AuditPosition) => Pr
   }
   const settlements = pages.flatMap(page => page.settlements ?? [])
   const decided = pages.flatMap(page => page.decided ?? [])
-  const worthOf = (rows: readonly { worth: string }[]): bigint =>
-    rows.reduce((sum, { worth }) => sum + BigInt(worth), 0n)
   return {
     auditor: { name },
     checks: [...checks.values()],
@@ -100,7 +101,7 @@ export async function wholeAudit(name: string, pageAt: (at: AuditPosition) => Pr
     redemptions: pages.flatMap(page => page.redemptions ?? []),
     undecided: {
       count: decided.reduce((left, { payments }) => left - payments, settlements.length),
-      amount: String(worthOf(settlements) - worthOf(decided)),
+      amount: String(sumOf(settlements.map(({ worth }) => worth)) - sumOf(decided.map(({ worth }) => worth))),
     },
   }
 }
@@ -151,7 +152,7 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
         redemptions.push({ record, bank, amount: amount.toString(), state: 'redeemed' })
     for (const { bank, amount } of due) redemptions.push({ record, bank, amount: amount.toString(), state: 'open' })
   }
-  const owed = redemptions.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
+  const owed = sumOf(redemptions.map(({ amount }) => amount))
   const last = blocks[rowsMax - 1]
   return {
     checks: [

@@ -1,12 +1,11 @@
 // Reads what banks and vendors have in their books about an auditor, for reconcile.ts.
-import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { statementRowsMax } from '../bank/json.ts'
 import { withBank } from '../bank/lazy.ts'
-import { identityOf } from '../shared/actor-home.ts'
+import { identityOf, partyNames } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
@@ -31,13 +30,6 @@ export interface SaleRow {
   readonly auditor: string
   readonly price: unknown
   readonly state: string
-}
-
-const vendorNames = (dir: string): string[] => {
-  const folder = join(dir, 'vendors')
-  return statOf(folder) === undefined
-    ? []
-    : readdirSync(folder).filter(name => statOf(join(folder, name, 'config.json')))
 }
 
 /** Reads the books of the bank in this directory, which also says whether they hold. */
@@ -129,8 +121,8 @@ export async function othersBooks(output: Output, audit: Audit): Promise<OthersB
       unchecked.push({ check: `what ${bank} has paid`, reason: toMupibError(error).message })
     }
   // from its own folder, too, an auditor of a local network finds the vendors
-  const network = vendorNames(output.dir).length > 0 ? output.dir : dirname(servicesFile)
-  for (const name of vendorNames(network))
+  const network = partyNames(output.dir, 'vendor').length > 0 ? output.dir : dirname(servicesFile)
+  for (const name of partyNames(network, 'vendor'))
     try {
       const { salesOf } = await import('../vendor/operations.ts')
       vendors.set(name, (await salesOf(network, name)) as unknown as SaleRow[])

@@ -1,7 +1,7 @@
 // Compares the auditor's books with those of its banks, and of vendors whose stores are at hand: what one says it
 // paid, another must have received.
 import type { Output } from '../shared/output.ts'
-import { type Audit, type Check, checkOf, wholeAudit } from './audit.ts'
+import { type Audit, type Check, checkOf, sumOf, wholeAudit } from './audit.ts'
 import { openAuditorHome } from './home.ts'
 import { withAuditor } from './lazy.ts'
 import { type BankBooks, type OthersBooks, othersBooks, type SaleRow } from './others-books.ts'
@@ -19,8 +19,6 @@ export interface Reconciled {
   /** True if every check was made and holds. */
   readonly holds: boolean
 }
-
-const sumOf = (amounts: readonly string[]): bigint => amounts.reduce((sum, amount) => sum + BigInt(amount), 0n)
 
 /** Compares rows by key. A row that one side lacks, or with different amounts, is a fault. */
 function compare(ours: ReadonlyMap<string, string>, theirs: ReadonlyMap<string, string>, what: string): string[] {

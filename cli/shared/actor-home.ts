@@ -75,7 +75,7 @@ export function partyConfigFile(dir: string, role: PartyRole, folder: string = r
       hint: "name the network's directory with --dir",
     })
   }
-  const names = role === 'user' || role === 'vendor' ? namesIn(join(dir, `${role}s`)) : []
+  const names = role === 'user' || role === 'vendor' ? partyNames(dir, role) : []
   if (names.length > 0) {
     const message = folder === role ? `which ${role}?` : `${dir} has no ${role} ${basename(folder)}`
     throw new MupibError('bad_config', message, { hint: `name one with --${role}: ${someOf(names)}` })
@@ -88,7 +88,13 @@ export function partyConfigFile(dir: string, role: PartyRole, folder: string = r
   })
 }
 
-const namesIn = (folder: string): string[] => (statOf(folder)?.isDirectory() ? readdirSync(folder).sort() : [])
+/** Returns the names of the users or vendors that have a folder in a network's directory. */
+export function partyNames(dir: string, role: 'user' | 'vendor'): string[] {
+  const folder = join(dir, `${role}s`)
+  if (statOf(folder) === undefined) return []
+  const names = readdirSync(folder).sort()
+  return names.filter(name => statOf(join(folder, name, 'config.json')))
+}
 
 /** Returns the name in the certificate beside a config; undefined if there is none yet. */
 function nameIn(file: string): string | undefined {
