@@ -159,7 +159,7 @@ export class MoneyStore {
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.openRedemption))) {
       const { amount, ...rest } = decodeJson(row)
       const redemption = { ...(rest as unknown as OpenRedemption), amount: bigintOf(amount) }
-      open.set(numberOfKey(key), { ...redemption, isRepeat: this.#database.get(redeemedKey(redemption)) !== undefined })
+      open.set(numberOfKey(key), { ...redemption, isRepeat: this.#database.has(redeemedKey(redemption)) })
     }
     return open
   }

@@ -199,7 +199,7 @@ export class AuditorStore {
 
   /** Returns whether tills have not had their time yet after the last recovery (sales-window.ts). */
   awaitsSales(): boolean {
-    return this.database.get(actorKey(actorPrefixes.awaitsSales)) !== undefined
+    return this.database.has(actorKey(actorPrefixes.awaitsSales))
   }
 
   putAwaitsSales(awaits: boolean): WriteOp {

@@ -282,7 +282,7 @@ export class AccountStore implements BooksView {
    * earlier recoveries count too: this store may have been tried out while the other went on.
    */
   async startsAfter(time: number): Promise<Starts> {
-    const isOwn = this.#database.get(actorKey(actorPrefixes.bankStarted, time)) !== undefined
+    const isOwn = this.#database.has(actorKey(actorPrefixes.bankStarted, time))
     let earliest = Number.POSITIVE_INFINITY
     let hasRecovered = false
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.bankStarted))) {

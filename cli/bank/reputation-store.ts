@@ -63,7 +63,7 @@ export class ReputationStore {
   }
 
   has(key: AccountId, { kind, channel }: Pick<Finding, 'kind' | 'channel'>): boolean {
-    return this.#database.get(actorKey(actorPrefixes.misconduct, key, misconducts[kind].tag, channel)) !== undefined
+    return this.#database.has(actorKey(actorPrefixes.misconduct, key, misconducts[kind].tag, channel))
   }
 
   /** Returns all keys of the person who has this one. */

@@ -199,7 +199,7 @@ export class BankStore {
 
   /** Returns whether a recovery has begun and not finished. */
   isRecovering(): boolean {
-    return this.#database.get(actorKey(actorPrefixes.recovery)) !== undefined
+    return this.#database.has(actorKey(actorPrefixes.recovery))
   }
 
   putRecovering(isRecovering: boolean): WriteOp {

@@ -100,7 +100,7 @@ export class WalletStore {
   }
 
   wasRefused(order: string): boolean {
-    return this.#database.get(actorKey(actorPrefixes.refusedOrder, order)) !== undefined
+    return this.#database.has(actorKey(actorPrefixes.refusedOrder, order))
   }
 
   putTotals(totals: Totals): WriteOp {

@@ -163,10 +163,10 @@ function decodeEntry(key: Uint8Array, value: Uint8Array): JournalEntry {
 }
 
 /** Returns whether the last start found that the store lacks votes that others hold of its key. */
-export const isSuspended = (database: Database): boolean => database.get(suspendedKey) !== undefined
+export const isSuspended = (database: Database): boolean => database.has(suspendedKey)
 
 /** Returns whether an operator allows this store to rejoin at the next start. */
-export const mayRejoin = (database: Database): boolean => database.get(rejoinKey) !== undefined
+export const mayRejoin = (database: Database): boolean => database.has(rejoinKey)
 
 /** Allows this store to rejoin at the next start. */
 export const allowRejoin = (): WriteOp => ({ type: 'put', key: rejoinKey, value: Uint8Array.of(1) })

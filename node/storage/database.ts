@@ -26,7 +26,7 @@ export interface IterateOptions extends KeyRange {
 export interface Database {
   /** Returns the value, or undefined. Throws CorruptionError if its checksum fails. */
   get(key: Uint8Array): Uint8Array | undefined
-  /** Returns whether there is a value, at a cost that does not grow with that of a lasting one. Throws like `get`. */
+  /** Returns whether there is a value, without reading one that lies in the value log. Throws like `get`. */
   has(key: Uint8Array): boolean
   /**
    * Yields the rows of a range in key order, as they were at the first step. Throws CorruptionError at the first

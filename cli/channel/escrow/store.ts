@@ -142,7 +142,7 @@ export class ChannelStore {
   }
 
   isUnbacked(channel: Digest): boolean {
-    return this.#database.get(actorKey(actorPrefixes.channelUnbacked, channel)) !== undefined
+    return this.#database.has(actorKey(actorPrefixes.channelUnbacked, channel))
   }
 
   putUnbacked({ channel, terms }: ChannelFile, isUnbacked: boolean): WriteOp[] {
@@ -154,7 +154,7 @@ export class ChannelStore {
 
   /** Returns whether the store was an old copy once. */
   isRecovered(): boolean {
-    return this.#database.get(actorKey(actorPrefixes.channelsRecovered)) !== undefined
+    return this.#database.has(actorKey(actorPrefixes.channelsRecovered))
   }
 
   putRecovered(): WriteOp {
