@@ -51,6 +51,11 @@ describe('the tree', () => {
     expect(unsafe, 'use node/deadline.ts').toEqual([])
   })
 
+  it('gives no wait of a test a limit by the wall clock', () => {
+    const timed = sources.filter(file => /\.(waitFor|waitUntil|poll)\(/.test(fs.readFileSync(file, 'utf8')))
+    expect(timed, 'use node/testing/waiting.ts').toEqual([])
+  })
+
   it('draws chance only where pauses are spread', () => {
     const drawing = onRealMachines.filter(file =>
       /Math\.random|\{ random \} = Math/.test(fs.readFileSync(file, 'utf8')),

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LooseToken } from '../node/ledger/form.ts'
 import { layOutTokens } from '../node/ledger/form.ts'
+import { eventually } from '../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../proto/bytes.ts'
 import type { MupibError } from '../proto/errors.ts'
 import { zeroDigest } from '../proto/hash.ts'
@@ -330,7 +331,7 @@ describe('a vendor', () => {
     const nina = await shopper(2)
     const payment = pay(nina, nina.tokens)
     revoke(world.net, nina.identity.certificate.facts.fingerprint)
-    await expect.poll(() => codeOf(trustOf(nina))).toBe('certificate_dead')
+    await eventually(async () => expect(await codeOf(trustOf(nina))).toBe('certificate_dead'))
     expect(await codeOf(present(nina, payment))).toBe('certificate_dead')
   })
 })

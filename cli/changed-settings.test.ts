@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import * as backoff from '../node/p2p/backoff.ts'
+import { eventually } from '../node/testing/waiting.ts'
 import { toHex } from '../proto/bytes.ts'
 import { openChannel, payChannel } from './channel/operations.ts'
 import { serviceNamed } from './shared/services.ts'
@@ -42,7 +43,7 @@ it('a till gives up channels only when all are settled', async () => {
   const till = await world.till('kiosk', { channels })
   const [open] = await till.channels!.list()
   await till.channels!.end(open!.channel)
-  await expect.poll(() => till.channels!.list()).toMatchObject([{ state: 'settled' }])
+  await eventually(async () => expect(await till.channels!.list()).toMatchObject([{ state: 'settled' }]))
   await till.stop()
   expect([(await world.till('kiosk')).channels, earned()]).toEqual([undefined, 8n])
 })
@@ -64,8 +65,8 @@ it.each([
   const selling = { ...channels, file: 'long', chunkBytes: 16 }
   await leaveChannel(selling)
   const till = await world.till('kiosk', { channels: { ...selling, ...change } })
-  await expect.poll(() => till.channels!.list()).toMatchObject([{ here: { phase } }])
-  await expect.poll(earned).toBe(phase === 'open' ? 0n : 8n)
+  await eventually(async () => expect(await till.channels!.list()).toMatchObject([{ here: { phase } }]))
+  await eventually(async () => expect(await earned()).toBe(phase === 'open' ? 0n : 8n))
 })
 
 it('a till with a longer window asks for news as often as its earlier channels need', async () => {

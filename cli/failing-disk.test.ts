@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { createMemoryDatabase } from '../node/storage/memory-database.ts'
 import { seedOfName } from '../node/testing/client.ts'
+import { until } from '../node/testing/waiting.ts'
 import { MupibError } from '../proto/errors.ts'
 import { derToPem } from '../proto/pem.ts'
 import { issuedTo, keysOf } from './authority/users.ts'
@@ -157,7 +158,7 @@ it('a till that cannot store a revocation stops', async () => {
   const database = kept(createMemoryDatabase())
   const { till } = await world.till('kiosk', {}, database)
   // after its start it notes the bank's, and would stop for that write
-  await vi.waitUntil(() => till.store.lossOf('bank') > 0, 10_000)
+  await until(() => till.store.lossOf('bank') > 0, 10_000)
   vi.spyOn(database, 'write').mockRejectedValue(diskFull)
   revoke(world.net, alice.certificate.facts.fingerprint)
   await expect(till.failed).rejects.toBe(diskFull)

@@ -6,6 +6,7 @@ import * as http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { until } from '../node/testing/waiting.ts'
 import { issueCertificate } from '../proto/issuing.ts'
 import { keyOf } from '../proto/testing/fixtures.ts'
 import { openChannel, showChannels } from './channel/operations.ts'
@@ -59,7 +60,7 @@ it('a till does not refuse a sale because of a revoked certificate in a reply', 
   revoke(world.net, former.facts.fingerprint)
   await standBefore('auditor', '/payments', response => showing(response, certificateToText(former)))
   const { till } = await world.till('kiosk')
-  await vi.waitUntil(() => till.home.members.isDead(former.facts.fingerprint), 10_000)
+  await until(() => till.home.members.isDead(former.facts.fingerprint), 10_000)
   const wallet = await world.wallet('alice', 100)
   await wallet.withdraw(50)
   const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'tea', price: 50n })

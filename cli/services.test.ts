@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../node/testing/client.ts'
+import { eventually } from '../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../proto/bytes.ts'
 import { certificateToPem } from '../proto/certificates.ts'
 import type { MupibError } from '../proto/errors.ts'
@@ -337,7 +338,7 @@ describe('a bank', () => {
         )
       expect(await account()).toBe('no_account')
       revoke(net, identity.certificate.facts.fingerprint)
-      await expect.poll(account, { timeout: 10_000 }).toBe('certificate_dead')
+      await eventually(async () => expect(await account()).toBe('certificate_dead'), 10_000)
     },
     manyProcessesMs,
   )

@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { seedOfName } from '../node/testing/client.ts'
+import { eventually } from '../node/testing/waiting.ts'
 import { toHex } from '../proto/bytes.ts'
 import { certificateToPem } from '../proto/certificates.ts'
 import { MupibError } from '../proto/errors.ts'
@@ -51,7 +52,7 @@ async function moved(wallet: Wallet, bank: string): Promise<Wallet> {
 async function ended(role: 'bank' | 'auditor', ...hearers: readonly { readonly home: PartyHome }[]): Promise<void> {
   endMember(world.net, role)
   for (const { home } of hearers)
-    await vi.waitFor(() => expect(home.members.named(role, role).hasEnded).toBe(true), 10_000)
+    await eventually(() => expect(home.members.named(role, role).hasEnded).toBe(true), 10_000)
 }
 
 /** Starts an auditor that accepts the tokens of both banks, and pays its vendors at one. */
@@ -259,18 +260,18 @@ it('a till brings lost transfers to the bank of its auditor, which is not its ow
   await auditor.outbox.settled()
   await auditor.outbox.close()
   await world.restartBank(goBack)
-  await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(8n), 30_000)
+  await eventually(() => expect(money(world.bank, 'kiosk')).toBe(8n), 30_000)
   await till.stop()
   await world.restartBank(goBack)
   expect(money(world.bank, 'kiosk')).toBe(0n)
   await world.till('kiosk', { bank: 'bank-2' })
-  await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(8n), 30_000)
+  await eventually(() => expect(money(world.bank, 'kiosk')).toBe(8n), 30_000)
 })
 
 it('a till does not follow a former bank that has never paid it', async () => {
   await world.scriptedAuditor()
   const { till, stop } = await world.till('kiosk')
-  await vi.waitFor(() => expect(till.store.lossOf('bank')).toBeGreaterThan(0), 10_000)
+  await eventually(() => expect(till.store.lossOf('bank')).toBeGreaterThan(0), 10_000)
   await stop()
   const followed = vi.spyOn(MemberNews.prototype, 'followBank')
   onTestFinished(() => followed.mockRestore())
@@ -296,7 +297,7 @@ describe('a channel', () => {
   it('is ended by its till when its bank has ended', async () => {
     const { till, channel } = await paidChannel()
     await ended('bank', till.till)
-    await vi.waitFor(async () => expect((await till.channels!.show(channel)).state).toBe('settled'), 10_000)
+    await eventually(async () => expect((await till.channels!.show(channel)).state).toBe('settled'), 10_000)
   })
 
   it('is closed at its own bank by a client that has moved', async () => {
@@ -311,7 +312,7 @@ describe('a channel', () => {
     await till.stop()
     world.address('auditor', 'http://127.0.0.1:1')
     await (await world.till('kiosk', { channels, bank: 'bank-2' })).channels!.end(channel)
-    await vi.waitFor(() => expect(money(world.bank, 'kiosk')).toBe(20n), 10_000)
+    await eventually(() => expect(money(world.bank, 'kiosk')).toBe(20n), 10_000)
   })
 
   it('is not ended by the word of a former bank', async () => {
@@ -327,7 +328,7 @@ describe('a channel', () => {
     })
     await world.serve('bank', server)
     const phaseOf = async (of: string) => (await served!.show(of)).here.phase
-    await vi.waitFor(async () => expect(await phaseOf(former)).not.toBe('open'), 10_000)
+    await eventually(async () => expect(await phaseOf(former)).not.toBe('open'), 10_000)
     expect(await phaseOf(channel)).toBe('open')
   })
 

@@ -10,9 +10,9 @@ import { deadline } from './deadline.ts'
 import { layOutTokens } from './ledger/form.ts'
 import { networkLimits } from './p2p/limits.ts'
 import { keyOf, TestNetwork, tokenValue } from './testing/network.ts'
-import { until } from './testing/p2p.ts'
 import { RawClient } from './testing/peers.ts'
 import { alter, Hand, issue } from './testing/records.ts'
+import { until } from './testing/waiting.ts'
 
 const nets: TestNetwork[] = []
 

@@ -22,9 +22,9 @@ import { limits } from '../proto/limits.ts'
 import type { Publication, SignedRecord } from '../proto/records.ts'
 import { encodeConsensusFrame, encodeFetchRequest, type FetchResponse } from '../proto/wire/codec.ts'
 import { dayMs, keyOf, TestNetwork, tokenValue } from './testing/network.ts'
-import { until } from './testing/p2p.ts'
 import { EvilValidator } from './testing/peers.ts'
 import { Hand } from './testing/records.ts'
+import { until } from './testing/waiting.ts'
 import type { RunningValidator } from './validator.ts'
 
 interface Setting {

@@ -9,9 +9,9 @@ import type { SignedRecord } from '../proto/records.ts'
 import { sodium } from '../proto/sodium.ts'
 import type { ShownBlock } from './monitoring/http.ts'
 import { events, TestNetwork } from './testing/network.ts'
-import { until } from './testing/p2p.ts'
 import { RawClient } from './testing/peers.ts'
 import { alter, Hand, issue } from './testing/records.ts'
+import { until } from './testing/waiting.ts'
 
 let net: TestNetwork
 let issuer: Hand

@@ -3,7 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { eventually } from '../node/testing/waiting.ts'
 import { type ReplaySummary, summaryText } from './load/replay/summary.ts'
 import { dayModel, generateTrace } from './load/trace/model.ts'
 import { formatTrace } from './load/trace/trace.ts'
@@ -126,7 +127,7 @@ test(
     await ended
     // the runner's own processes end with it, and what other commands started for its network is stopped by the next one
     const startedByOthers = ['bank', ...openNetwork(dir).vendors.slice(defaultVendors)].length
-    await vi.waitFor(() => expect(processesUnder(dir)).toHaveLength(startedByOthers), failureLimitMs)
+    await eventually(() => expect(processesUnder(dir)).toHaveLength(startedByOthers), failureLimitMs)
     expect((await mupib('--dir', dir, 'testnet', 'up', '--detach')).exitCode).toBe(0)
     fs.rmSync(dir, { recursive: true })
     expect((await mupib('--dir', dir, 'testnet', 'down')).exitCode).toBe(0)

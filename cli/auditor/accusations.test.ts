@@ -2,6 +2,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
+import { until } from '../../node/testing/waiting.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -245,7 +246,7 @@ describe('an auditor', () => {
     const user = await newUser(1)
     const { certificate, key } = await identify(world.net, 'bank', 'bank', keyOf('bank'))
     admit(world.net, certificate, user.tokens[0]!.group.value)
-    await vi.waitUntil(() => auditor.home.members.bankOf(certificate.facts.fingerprint))
+    await until(() => auditor.home.members.bankOf(certificate.facts.fingerprint), 1_000)
     const group = { ...user.tokens[0]!.group, bank: certificate.facts.fingerprint, publication: 9_998 }
     const signature = signToken(groupDigest(bytesOfHex(world.net.ledger.network), group), 0, key)
     const pay = async (): Promise<void> => {

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
 import { decodeRecord } from '../../proto/records.ts'
@@ -366,7 +367,7 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     await beforeLoss(first)
     await first.close()
     world.address('bank', bank)
-    await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(deadline), { timeout: 2_000 })
+    await eventually(() => expect(Date.now()).toBeGreaterThan(deadline), 2_000)
     const second = await world.auditorAt(first.home, copy, true)
     opened.push(second)
     await second.queues.flush()
@@ -427,7 +428,7 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     const user = await world.user(6)
     world.net.ledger.isHolding = true
     await world.buy(first, user, user.tokens)
-    await vi.waitFor(() => expect(world.net.ledger.waitingRecords).toBe(1))
+    await eventually(() => expect(world.net.ledger.waitingRecords).toBe(1))
     await first.close()
     const second = await world.auditorAt(first.home, createMemoryDatabase(), true)
     opened.push(second)
@@ -445,10 +446,10 @@ describe('after a recovery no authorization contradicts one of the lost store', 
         return true
       }
     world.net.ledger.release()
-    await vi.waitFor(() => expect(denied).toBeGreaterThan(0))
+    await eventually(() => expect(denied).toBeGreaterThan(0))
     await expect(ask()).rejects.toMatchObject({ code: 'rate_limited' })
     for (const validator of world.net.validators) validator.script = undefined
-    await expect.poll(ask, { timeout: 10_000 }).toEqual({ states: { [serial]: 'consumed' } })
+    await eventually(async () => expect(await ask()).toEqual({ states: { [serial]: 'consumed' } }), 10_000)
   })
 
   /** Returns an auditor without a store, while the ledger holds back the block with the lost store's only payment. */
@@ -460,13 +461,13 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     const authorization = statementToJson(first.context.store.payments.authorization(digest)!)
     await first.outbox.settled()
     void first.queues.flush().catch(() => {})
-    await vi.waitFor(() => expect(world.net.ledger.waitingRecords).toBe(1))
+    await eventually(() => expect(world.net.ledger.waitingRecords).toBe(1))
     await first.close()
     const second = await world.auditorAt(first.home, database, true)
     opened.push(second)
     const presented = { ...world.presented(user, payment), shown: { authorization } }
     const present = async () => said(await second.intake.present(presented, world.vendor.certificate))
-    const takenUp = () => vi.waitFor(() => expect(second.queues.state(user.key)?.last.number).toBe(1), 5_000)
+    const takenUp = () => eventually(() => expect(second.queues.state(user.key)?.last.number).toBe(1), 5_000)
     return { second, digest, present, takenUp }
   }
 
@@ -508,7 +509,7 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     world.net.ledger.isHolding = true
     const lost = await world.buy(first, user, user.tokens.slice(0, 6))
     expect(lost.said).toBe('pending')
-    await vi.waitFor(() => expect(world.net.ledger.waitingRecords).toBe(1))
+    await eventually(() => expect(world.net.ledger.waitingRecords).toBe(1))
     await first.close()
     const memory = createMemoryDatabase()
     const second = await world.auditorAt(first.home, kept(memory), true)
@@ -524,11 +525,11 @@ describe('after a recovery no authorization contradicts one of the lost store', 
         return true
       }
     if (isFirst) world.net.ledger.release()
-    const next = await vi.waitFor(() => world.buy(second, user, user.tokens.slice(6, 8)), { timeout: 5_000 })
-    const pending = await vi.waitFor(() => world.buy(second, user, user.tokens.slice(8)), { timeout: 5_000 })
+    const next = await eventually(() => world.buy(second, user, user.tokens.slice(6, 8)), 5_000)
+    const pending = await eventually(() => world.buy(second, user, user.tokens.slice(8)), 5_000)
     expect([next.said, pending.said]).toEqual(['approved', 'pending'])
     if (!isFirst) {
-      await vi.waitFor(() => expect(world.net.ledger.waitingRecords).toBe(2))
+      await eventually(() => expect(world.net.ledger.waitingRecords).toBe(2))
       world.net.ledger.release()
     }
     expect(await last(second, pending.digest)).toBe('approved')
@@ -711,7 +712,7 @@ describe('a crash at any write', () => {
       const decided = decidedPayloads()
       for (const payment of payments) expect(decided.get(world.digest(payment))).toBe(1)
       expect(decided.has(world.digest(late))).toBe(false)
-      await vi.waitFor(() => expect(second.outbox.openTransfers()).toHaveLength(0))
+      await eventually(() => expect(second.outbox.openTransfers()).toHaveLength(0))
       const after = await totals(second)
       expect([after.due - before.due, after.paid - before.paid]).toEqual([22n * 8_000n, 17n])
     },

@@ -1,6 +1,7 @@
 // Channels at the auditor: if the bank drops an opening or a claim, the auditor submits it, even after a restart, and
 // tells both parties.
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
 import { bytesEqual, fromHex, toHex } from '../../proto/bytes.ts'
 import { encodeClaim } from '../../proto/channel/claims.ts'
 import { type ChannelTerms, encodeTerms } from '../../proto/channel/terms.ts'
@@ -84,7 +85,7 @@ it('carries what the bank drops: an opening and a claim, known and paid at the b
   dropFrom(world.bank, 'channelOpen')
   const news = at('auditor', shop)<NewsJson>('GET', '/channels?wait=1')
   const asked = at('bank', client)('POST', '/channels', { terms, client: signedByClient, vendor })
-  await vi.waitFor(() => expect(balances()[0]).toBe(970n), { interval: 5 })
+  await eventually(() => expect(balances()[0]).toBe(970n), 1_000, 5)
   const forged = { ...openingOf(channel), bank: toHex(new Uint8Array(64)) }
   await expect(at('auditor', client)('POST', '/channels', forged)).rejects.toMatchObject({ code: 'bad_signature' })
   const opened = await at('auditor', client)<{ status: object }>('POST', '/channels', openingOf(channel))
@@ -107,7 +108,7 @@ it('carries what the bank drops: an opening and a claim, known and paid at the b
     status: { state: 'settled', paid: '21', returned: '9' },
     answer: expect.any(String),
   })
-  await vi.waitFor(() => expect(balances()).toEqual([979n, 21n]), { interval: 5 })
+  await eventually(() => expect(balances()).toEqual([979n, 21n]), 1_000, 5)
   const route = `/channels/${channel.channel}`
   for (const by of [client, shop])
     expect(await at('auditor', by)('GET', route)).toEqual(await at('bank', by)('GET', route))
@@ -150,17 +151,17 @@ it("tells the ledger's refusal of an opening", async () => {
 it('follows what it missed while it was stopped, and takes claims on channels that others opened', async () => {
   const [first, second] = [agree(), agree()]
   await world.bank.openChannel(first)
-  await vi.waitFor(() => expect(auditor.channels.book.show(first.channel).status?.state).toBe('open'))
+  await eventually(() => expect(auditor.channels.book.show(first.channel).status?.state).toBe('open'))
   dropFrom(auditor, 'channelClose')
   const waiting = auditor.channels.book.close(first.channel, first.byClient(4)).catch((error: unknown) => error)
-  await vi.waitFor(() => expect(auditor.channels.book.status()).toMatchObject({ carrying: 1 }))
+  await eventually(() => expect(auditor.channels.book.status()).toMatchObject({ carrying: 1 }))
   const { home } = auditor
   await auditor.close()
   expect(await waiting).toMatchObject({ code: 'stopped' })
   for (const validator of world.net.validators) validator.script = undefined
   await world.bank.openChannel(second)
   auditor = await world.auditorAt(home)
-  await vi.waitFor(() => expect(auditor.channels.book.show(second.channel).status?.state).toBe('open'))
+  await eventually(() => expect(auditor.channels.book.show(second.channel).status?.state).toBe('open'))
   expect(bytesEqual(auditor.channels.book.show(second.channel).signatures.bank, second.signatures.bank)).toBe(true)
   await auditor.channels.book.close(first.channel, first.byVendor(5))
   await auditor.channels.book.close(second.channel, second.joint(0))

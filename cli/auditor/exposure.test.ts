@@ -1,5 +1,6 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
@@ -157,11 +158,11 @@ it('tokens of a bank that does not pay are refused at its limit, and taken again
   expect((await world.buy(auditor, one, one.tokens.slice(0, 4))).said).toBe('approved')
   // this is more than half of the limit, so the queue is sent at once; a bank that pays hardly ever reaches its limit
   expect((await world.buy(auditor, two, two.tokens.slice(0, 5))).said).toBe('approved')
-  await vi.waitFor(() => expect(auditor.outbox.openRedemptions()).toMatchObject([{ amount: 5n }]))
+  await eventually(() => expect(auditor.outbox.openRedemptions()).toMatchObject([{ amount: 5n }]))
   expect((await world.buy(auditor, two, two.tokens.slice(5, 7))).said).toBe('declined bank_limit')
   expect((await world.buy(auditor, two, two.tokens.slice(7))).said).toBe('approved')
   expect(bankRiskJson(auditor)).toContainEqual({ bank: 'bank', atRisk: 10n, limit: 10n })
-  await vi.waitFor(() => expect(auditor.outbox.openRedemptions()).toMatchObject([{ amount: 5n }, { amount: 1n }]))
+  await eventually(() => expect(auditor.outbox.openRedemptions()).toMatchObject([{ amount: 5n }, { amount: 1n }]))
   world.address('bank', url)
   await auditor.outbox.settled()
   expect(bankRiskJson(auditor)).toContainEqual({ bank: 'bank', atRisk: 4n, limit: 10n })

@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -50,7 +51,7 @@ async function open(own: Record<string, unknown> = {}, name = 'auditor'): Promis
 const last = async (auditor: Auditor, digest: string): Promise<string> => said((await auditor.authorization(digest))!)
 const balance = (key: Uint8Array): bigint => world.bank.account(toHex(key)).balance
 const reached = (auditor: Auditor, { key }: TestUser, blocks: number) =>
-  vi.waitFor(() => expect(trustJson(auditor, key)).toMatchObject({ blocks }))
+  eventually(() => expect(trustJson(auditor, key)).toMatchObject({ blocks }))
 
 describe('trust', () => {
   beforeEach(() => started())
@@ -115,7 +116,7 @@ describe('trust', () => {
     await world.buy(auditor, user, user.tokens.slice(0, 4))
     isSlow = true
     void auditor.queues.flush()
-    await vi.waitFor(() => expect(trustJson(auditor, user.key)).toMatchObject({ blocks: 1 }), { interval: 1 })
+    await eventually(() => expect(trustJson(auditor, user.key)).toMatchObject({ blocks: 1 }), 1_000, 1)
     expect(await trustHistoryJson(auditor, user.key)).toMatchObject({ blocks: 1, history: [{ block: 1 }] })
   })
 
@@ -160,7 +161,7 @@ describe('trust', () => {
     const soon = user.tokens.map(token => ({ ...token, group: { ...token.group, payBy: Date.now() + 400 } }))
     const bought = await world.buy(auditor, user, soon)
     expect(bought.said).toBe('approved')
-    await vi.waitFor(() => expect(trustJson(auditor, user.key)).toMatchObject({ blocks: 1 }), { timeout: 5_000 })
+    await eventually(() => expect(trustJson(auditor, user.key)).toMatchObject({ blocks: 1 }), 5_000)
   })
 })
 
@@ -209,12 +210,12 @@ describe('money', () => {
     const user = await world.user(6)
     await world.buy(auditor, user, user.tokens.slice(0, 2))
     await world.buy(auditor, user, user.tokens.slice(2, 5))
-    await vi.waitFor(() =>
+    await eventually(() =>
       expect(auditor.status()).toMatchObject({ outbox: { transfers: { lastFailure: 'insufficient_funds' } } }),
     )
     expect(balance(world.vendor.key.publicKey)).toBe(0n)
     await auditor.queues.flush()
-    await vi.waitFor(() => expect(auditor.outbox.openTransfers()).toEqual([]), { timeout: 5_000 })
+    await eventually(() => expect(auditor.outbox.openTransfers()).toEqual([]), 5_000)
     expect(balance(world.vendor.key.publicKey)).toBe(5n)
     expect(balance(auditor.home.key.publicKey)).toBe(0n)
   })
@@ -268,8 +269,8 @@ describe('money', () => {
     const bought = isLong ? 1n : 0n
     if (isLong) await world.buy(auditor, user, user.tokens.slice(4, 5))
     else await auditor.flush()
-    await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(4n + bought), { timeout: 5_000 })
-    await vi.waitFor(() => expect(balance(auditor.home.key.publicKey)).toBe(account - bought), { timeout: 5_000 })
+    await eventually(() => expect(balance(world.vendor.key.publicKey)).toBe(4n + bought), 5_000)
+    await eventually(() => expect(balance(auditor.home.key.publicKey)).toBe(account - bought), 5_000)
   })
 
   it('reaches the vendor again though it had waited for the bank since long before the copy', async () => {
@@ -293,7 +294,7 @@ describe('money', () => {
       fs.renameSync(`${store}.copy`, store)
     })
     await auditor.flush()
-    await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(2n), { timeout: 5_000 })
+    await eventually(() => expect(balance(world.vendor.key.publicKey)).toBe(2n), 5_000)
   })
 
   it('is redeemed again from an old copy of the bank, though no payment came since', async () => {
@@ -360,7 +361,7 @@ describe('money', () => {
     await world.restartBank(restoreCopy)
     vi.spyOn(world.bank, 'transfer').mockRejectedValueOnce(new MupibError('stopped', 'away'))
     opened.push(await world.auditorAt(auditor.home))
-    await vi.waitFor(() => expect(balance(world.vendor.key.publicKey)).toBe(1n), { timeout: 5_000 })
+    await eventually(() => expect(balance(world.vendor.key.publicKey)).toBe(1n), 5_000)
   })
 
   it('is not ordered again for a late reply from before a start of the bank', async () => {
@@ -371,7 +372,7 @@ describe('money', () => {
     const reply = { results: [], balance: 0n, startedAt: world.bank.startedAt }
     const asked = vi.spyOn(world.bank, 'transfer').mockImplementationOnce(() => late.promise.then(() => reply))
     const asking = auditor.outbox.askBanks()
-    await vi.waitFor(() => expect(asked).toHaveBeenCalled())
+    await eventually(() => expect(asked).toHaveBeenCalled())
     asked.mockResolvedValueOnce({ ...reply, startedAt: reply.startedAt + 1 })
     await auditor.outbox.askBanks()
     const told = vi.spyOn(world.bank, 'startsAfter')
@@ -422,7 +423,7 @@ describe('money', () => {
       startedAt: ++startedAt,
     }))
     await auditor.outbox.askBanks()
-    await vi.waitFor(() => expect(told.mock.calls.length).toBeGreaterThan(3), { timeout: 20_000 })
+    await eventually(() => expect(told.mock.calls.length).toBeGreaterThan(3), 20_000)
     expect([auditor.outbox.openTransfers().length, auditor.outbox.openRedemptions().length]).toEqual([1, 1])
   })
 
@@ -532,11 +533,11 @@ describe('money', () => {
     const at = world.urlOf('bank')
     world.address('bank', 'http://127.0.0.1:9')
     await auditor.queues.flush()
-    await vi.waitFor(() =>
+    await eventually(() =>
       expect(auditor.status()).toMatchObject({ outbox: { redemptions: { open: 1, lastFailure: 'unreachable' } } }),
     )
     world.address('bank', at)
-    await vi.waitFor(() => expect(auditor.outbox.openRedemptions()).toEqual([]), { timeout: 5_000 })
+    await eventually(() => expect(auditor.outbox.openRedemptions()).toEqual([]), 5_000)
     expect((await riskJson(auditor))[0]).toMatchObject({ paid: 0n, margin: 3n, received: 3n, risk: '-3' })
   })
 })
@@ -547,7 +548,7 @@ it('an auditor sends no orders to a bank that was removed, since it would believ
   const user = await world.user(2)
   await world.buy(auditor, user, user.tokens)
   endMember(world.net, 'bank')
-  await vi.waitUntil(() => auditor.home.members.hasEnded('bank', 'bank'))
+  await until(() => auditor.home.members.hasEnded('bank', 'bank'), 1_000)
   await auditor.outbox.settled()
   const transfer = vi.spyOn(world.bank, 'transfer')
   await auditor.outbox.settled()

@@ -1,5 +1,6 @@
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { AuditorWorld, type TestUser } from '../testing/auditor.ts'
 import { identify, revoke } from '../testing/bank.ts'
@@ -95,7 +96,7 @@ it('a revoked certificate replaces no key, even on a payment that is dated befor
   const impostor = await withNewKey(user.identity.certificate.name, [user])
   const { fingerprint: certificate } = impostor.identity.certificate.facts
   revoke(world.net, certificate)
-  await vi.waitFor(() => expect(auditor.home.members.isDead(certificate)).toBe(true))
+  await eventually(() => expect(auditor.home.members.isDead(certificate)).toBe(true))
   await world.buy(auditor, impostor, impostor.tokens, { time: 0 })
   expect((await world.buy(auditor, user, user.tokens)).said).toBe('approved')
 })

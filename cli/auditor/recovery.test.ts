@@ -4,6 +4,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -91,10 +92,7 @@ it('vendors keep their money though bank and auditor are both lost', async () =>
   await world.restartBank(wipe, true)
   await openAccounts()
   auditor = await world.restartAuditor(wipe, true)
-  await vi.waitFor(async () => expect([earned(), await faults(auditor)]).toEqual([8n, []]), {
-    timeout: 15_000,
-    interval: 500,
-  })
+  await eventually(async () => expect([earned(), await faults(auditor)]).toEqual([8n, []]), 15_000, 500)
 })
 
 it('vendors keep what a bank had paid after its copy was made, though their auditor has ended', async () => {
@@ -116,7 +114,7 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
   await till.store.putStatus({ ...first!, transfer: forged })
 
   endMember(world.net, 'auditor')
-  await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
+  await eventually(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
   // nor is a refusal of the vendor itself the last word
   const refusal = new MupibError('no_account', 'not opened again yet')
   const { transfer } = Bank.prototype
@@ -129,7 +127,7 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
     wipe(store)
     fs.renameSync(`${store}.old`, store)
   })
-  await vi.waitFor(() => expect(earned()).toBe(5n), { timeout: 15_000, interval: 100 })
+  await eventually(() => expect(earned()).toBe(5n), 15_000, 100)
 })
 
 it('a vendor keeps what it had earned under a key whose account only the lost bank had', async () => {
@@ -166,7 +164,7 @@ it('a till brings old transfers again if the bank goes back to a copy from just 
   await openAccount(world.bank, world.net, 'user', 'somebody', 1)
   await world.restartBank(keepCopy)
   kiosk = await world.till('kiosk')
-  const brought = () => vi.waitUntil(() => kiosk.till.store.lossOf('bank') === world.bank.startedAt, 20_000)
+  const brought = () => until(() => kiosk.till.store.lossOf('bank') === world.bank.startedAt, 20_000)
   await brought()
   await world.restartBank(restoreCopy)
   await brought()
@@ -194,7 +192,7 @@ it('a till brings a recovered bank also a transfer that had waited for hours', a
   clock.mockRestore()
   await world.restartBank(restoreCopy, true)
   const { till } = await world.till('kiosk')
-  await vi.waitUntil(() => till.store.lossOf('bank') === world.bank.startedAt, 20_000)
+  await until(() => till.store.lossOf('bank') === world.bank.startedAt, 20_000)
   expect(earned()).toBe(8n)
 })
 
@@ -226,7 +224,7 @@ it('a till refuses no sale that a recovered auditor had approved and paid for', 
   // past the deadline, one more presentation fails
   losing.mockReset().mockRejectedValueOnce(new MupibError('rate_limited', 'busy'))
   const { till } = await world.till('kiosk')
-  await vi.waitFor(() => expect(till.sale(digest).state).not.toBe('presented'), 10_000)
+  await eventually(() => expect(till.sale(digest).state).not.toBe('presented'), 10_000)
   expect(till.sale(digest).state).toBe('delivered')
 })
 
@@ -246,19 +244,17 @@ it('an auditor gets back what it had approved, and who waited for it has the tok
   await cafe.stop()
   auditor = await world.restartAuditor(wipe, true)
 
-  await vi.waitFor(() => expect(auditor.queues.states().size).toBe(1), { timeout: 15_000, interval: 100 })
-  await vi.waitFor(async () => expect(till.status()).toMatchObject({ presented: 0 }), {
-    timeout: 15_000,
-    interval: 100,
-  })
+  await eventually(() => expect(auditor.queues.states().size).toBe(1), 15_000, 100)
+  await eventually(async () => expect(till.status()).toMatchObject({ presented: 0 }), 15_000, 100)
   await wallet.recover()
   expect(wallet.balance()).toMatchObject({ tokens: 4, pledged: 2 })
-  await vi.waitFor(
+  await eventually(
     async () => {
       await wallet.recover()
       expect(wallet.balance()).toMatchObject({ tokens: 6, pledged: 0 })
     },
-    { timeout: 40_000, interval: 1_000 },
+    40_000,
+    1_000,
   )
   // the 4 tokens that were in no block
   const account = (): bigint => world.bank.account(toHex(auditor.home.key.publicKey)).balance
@@ -270,10 +266,11 @@ it('an auditor gets back what it had approved, and who waited for it has the tok
 
 /** Waits until an auditor that has lost its store has so many tokens in its queues again. */
 const queuedAgain = (auditor: Auditor, tokens: number): Promise<void> =>
-  vi.waitFor(() => expect([...auditor.queues.states().values()].map(state => state.queuedTokens)).toEqual([tokens]), {
-    timeout: 15_000,
-    interval: 100,
-  })
+  eventually(
+    () => expect([...auditor.queues.states().values()].map(state => state.queuedTokens)).toEqual([tokens]),
+    15_000,
+    100,
+  )
 
 it('also from a user who dates payments before its certificate', async () => {
   await world.auditor(20)
@@ -328,7 +325,7 @@ it('tills have their whole time after a recovery that took long, and after an au
   const restarted = await world.restartAuditor(() => {})
   await keepsTokens(restarted)
 
-  await vi.waitUntil(() => !restarted.context.store.awaitsSales(), { timeout: 30_000, interval: 100 })
+  await until(() => !restarted.context.store.awaitsSales(), 30_000)
   const { intake } = await world.restartAuditor(() => {})
   expect((await intake.inquire(payment, certificate)).statement).toMatchObject({ reason: 'store_lost' })
 })
@@ -356,7 +353,7 @@ it('a till brings back its newest sales first, several at once, and after a fail
     noteSale.mockRestore()
   })
   const auditor = await world.restartAuditor(wipe, true)
-  await vi.waitUntil(() => till.store.lossOf('auditor') === auditor.context.store.recoveredAt(), 15_000)
+  await until(() => till.store.lossOf('auditor') === auditor.context.store.recoveredAt(), 15_000)
   expect(presented).toEqual([3, 2, 1, 2])
   expect(noteSale).toHaveBeenCalledTimes(3)
   await queuedAgain(auditor, 3)
@@ -379,7 +376,7 @@ it('the books of a lost block count each of its sales once, however they come ba
   })
   onTestFinished(() => twice.mockRestore())
   const auditor = await world.restartAuditor(wipe, true)
-  await vi.waitUntil(() => till.store.lossOf('auditor') === auditor.context.store.recoveredAt(), 15_000)
+  await until(() => till.store.lossOf('auditor') === auditor.context.store.recoveredAt(), 15_000)
   expect(await booksOf(auditor)).toEqual(before)
   expect(auditor.outbox.openTransfers()).toHaveLength(3)
   expect(await auditor.context.money.staleBooks()).toEqual([])

@@ -4,6 +4,7 @@ import * as path from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { seedOfName } from '../../node/testing/client.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
@@ -141,7 +142,7 @@ it('does not start with a certificate before the ledger has it, and its bank tak
   const starting = world.auditorAt(home)
   for (const batches of [1, 2]) {
     world.net.ledger.idle()
-    await vi.waitUntil(() => taken.mock.calls.length >= batches, 10_000)
+    await until(() => taken.mock.calls.length >= batches, 10_000)
   }
   expect(pastMembers).not.toHaveBeenCalled()
   admit(world.net, certificate)
@@ -182,7 +183,7 @@ it('submits again by itself what the ledger refuses for the old key', async () =
 
   const auditor = await world.auditorAt(await rekey(world, robbed.home), store)
   world.onClose(() => auditor.close())
-  await vi.waitFor(() => expect(auditor.blockAnswer(user.key, 1)).toBeDefined(), { timeout: 10_000 })
+  await eventually(() => expect(auditor.blockAnswer(user.key, 1)).toBeDefined(), 10_000)
   expect((await world.buy(auditor, user, user.tokens.slice(3))).said).toBe('approved')
 })
 

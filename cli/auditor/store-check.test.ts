@@ -1,6 +1,7 @@
 // An auditor whose store lacks payments and no blocks, so that only a bank or a till can tell.
 import * as fs from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { type Authorization, signStatement } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
@@ -68,7 +69,7 @@ async function later<T>(work: () => Promise<T>): Promise<T> {
 }
 
 const isChecked = (): Promise<void> =>
-  vi.waitFor(() => expect(auditor.status()).toMatchObject({ isStoreChecked: true }), 15_000)
+  eventually(() => expect(auditor.status()).toMatchObject({ isStoreChecked: true }), 15_000)
 
 it('is refused, and again while the bank is away', async () => {
   await buy(3n)
@@ -231,7 +232,7 @@ it('puts no lost payment into a block once it has called its tokens unused', asy
   expect([await stateOfFirstToken(), await later(stateOfFirstToken)]).toEqual(['unsure', 'unknown'])
   auditor = await world.restartAuditor(asItIs, true)
   await world.till('kiosk')
-  await vi.waitFor(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
+  await eventually(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
   expect(auditor.status()).toMatchObject({ queued: 0 })
 })
 
@@ -245,7 +246,7 @@ describe('with a till as the only witness', () => {
     await expect(world.restartAuditor(asItIs)).rejects.toMatchObject(behind)
     bankIsBack()
     auditor = await world.restartAuditor(asItIs, true)
-    await vi.waitFor(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
+    await eventually(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
     await buy(2n)
     expect(auditor.status()).toMatchObject({ queued: 2 })
   })
@@ -289,7 +290,7 @@ describe('with a till as the only witness', () => {
     const ahead = { ...sale.authorization!.statement, time: Date.now() + 600_000 }
     await kiosk.till.store.putStatus({ ...sale, authorization: signStatement(ahead, auditor.home.key) })
     auditor = await world.restartAuditor(wipe, true)
-    await vi.waitFor(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
+    await eventually(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
   })
 
   it('is not stopped again after its recovery by what its lost store had dated ahead', async () => {

@@ -1,6 +1,7 @@
 // The outbox's worker: an order that cannot be carried out does not delay the others, and is tried again whatever
 // else arrives.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Done, Worker, Workers } from './worker.ts'
 
@@ -29,14 +30,14 @@ it('tries again in time what was stuck, under a stream of items that go through'
   worker.start()
   let number = 2
   const stream = setInterval(() => worker.add(number++, 'good'), 20)
-  await vi.waitFor(() => expect(tries.length).toBeGreaterThan(1), { timeout: 5_000 })
+  await eventually(() => expect(tries.length).toBeGreaterThan(1), 5_000)
   isBankUp = true
-  await vi.waitFor(() => expect(worker.open.has(1)).toBe(false), { timeout: 5_000 })
+  await eventually(() => expect(worker.open.has(1)).toBe(false), 5_000)
   clearInterval(stream)
   // waiting for an order makes the worker try it at once
   isBankUp = false
   worker.add(1, 'stuck again')
-  await vi.waitFor(() => expect(worker.open.has(1)).toBe(true))
+  await eventually(() => expect(worker.open.has(1)).toBe(true))
   isBankUp = true
   await worker.settled()
   expect(worker.open.size).toBe(0)
@@ -104,7 +105,7 @@ it('serves other banks while one does not answer', async () => {
   })
   workers.start()
   workers.add(2, 'honest')
-  await vi.waitFor(() => expect(workers.open()).toEqual(['stalling']))
+  await eventually(() => expect(workers.open()).toEqual(['stalling']))
 })
 
 it('tries an item again at once if it was told to while the item was failing', async () => {

@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { sha256Hex, zeroDigest } from '../../proto/hash.ts'
@@ -106,7 +107,7 @@ it("a revoked auditor's key gets nothing at the bank under a certificate that is
   const { members, drain } = await serveBank(net)
   const spare = await issued('auditor', 'auditor', keyOf('auditor').publicKey)
   const { certificate } = await revoke(asking, 'auditor', 'stolen')
-  await vi.waitFor(() => expect(members.isDead(certificate)).toBe(true))
+  await eventually(() => expect(members.isDead(certificate)).toBe(true))
   expect(await drain(keyOf('auditor'), spare.file)).toBe(0n)
 })
 
@@ -319,7 +320,7 @@ it('an expired key spends nothing under a spare certificate', async () => {
     out: path.join(net.dir, 'spare'),
     publicKey: toHex(key.publicKey),
   })
-  await vi.waitFor(() => expect(members.certificate(admitted.fingerprint)).toBeDefined())
+  await eventually(() => expect(members.certificate(admitted.fingerprint)).toBeDefined())
   const real = Date.now
   const spy = vi.spyOn(Date, 'now').mockImplementation(() => real() + 2 * 86_400_000)
   onTestFinished(() => spy.mockRestore())

@@ -4,6 +4,7 @@ import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
 import { groupDigest, TokenHasher, verifyToken } from '../../proto/token.ts'
@@ -117,7 +118,7 @@ describe('after a stop', () => {
     const waiting = expect(first.issueFinal({ holder: alice.publicKey, count: 2 })).rejects.toMatchObject({
       code: 'stopped',
     })
-    await vi.waitFor(() => expect(net.validators[3]!.frames.some(({ type }) => type === 'submit')).toBe(true))
+    await eventually(() => expect(net.validators[3]!.frames.some(({ type }) => type === 'submit')).toBe(true))
     await first.close()
     await waiting
     net.ledger.release()
@@ -249,7 +250,7 @@ describe('returns', () => {
     net.ledger.isHolding = true
     const alices = [...tokens.map(token => back([token])), back(tokens)].map(payment => bank.takeBack(payment))
     const bobs = bank.takeBack(back(others, bob))
-    await vi.waitFor(() => expect(submitted()).toBe(before + 2))
+    await eventually(() => expect(submitted()).toBe(before + 2))
     net.ledger.release()
     expect(await bobs).toMatchObject({ refunded: 1 })
     const outcomes = await Promise.allSettled(alices)

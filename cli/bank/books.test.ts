@@ -4,6 +4,7 @@ import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, TestLedger, type TestNetwork } from '../../node/testing/client.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { sha256Hex } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
@@ -128,7 +129,7 @@ describe('a bank that stops at any write', () => {
     const wanted = { holder: key.publicKey, count: 4_000, order: order(1) }
     net.ledger.isHolding = true
     const stopped = expect(bank.issueFinal(wanted)).rejects.toMatchObject({ code: 'stopped' })
-    await vi.waitFor(() => expect(balanceOf(account)).toBe(0n), { interval: 1 })
+    await eventually(() => expect(balanceOf(account)).toBe(0n), 1_000, 1)
     await reopen()
     await stopped
     net.ledger.release()
@@ -185,7 +186,7 @@ describe('a bank that stops at any write', () => {
     const wanted = { holder: key.publicKey, count: 4, order: order(99) }
     net.ledger.isHolding = true
     const refused = expect(bank.issueFinal(wanted)).rejects.toMatchObject({ code: 'times' })
-    await vi.waitFor(async () => expect((await bank.publications()).at(-1)?.expiry).toBeLessThan(Date.now()))
+    await eventually(async () => expect((await bank.publications()).at(-1)?.expiry).toBeLessThan(Date.now()))
     net.ledger.release()
     await refused
     expect(balanceOf(account)).toBe(10n)
@@ -316,7 +317,7 @@ describe('money', () => {
     net.ledger.isHolding = true
     const submit = vi.spyOn(bank.client, 'submit')
     const returning = bank.takeBack(giveBack(key, tokens))
-    await vi.waitUntil(() => submit.mock.calls.length > 0).finally(() => submit.mockRestore())
+    await until(() => submit.mock.calls.length > 0, 1_000).finally(() => submit.mockRestore())
     await redeem(decideBlock(lies, key, [pay(key, ...tokens)]))
     net.ledger.release()
     await returning
@@ -472,11 +473,11 @@ describe('tokens that expire unspent', () => {
     const { tokens } = await user(3, 2)
     const expired = async (of: LooseToken[]): Promise<number | undefined> =>
       (await bank.books()).outstandingTokens.find(row => row.publication === of[0]!.group.publication)?.expired
-    await vi.waitFor(async () => expect(await expired(tokens)).toBe(2), { timeout: 5_000, interval: 50 })
+    await eventually(async () => expect(await expired(tokens)).toBe(2), 5_000, 50)
     const { tokens: more } = await user(3, 3)
     await bank.close()
     database.crash()
-    await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(more[0]!.group.expiry), { timeout: 5_000 })
+    await eventually(() => expect(Date.now()).toBeGreaterThan(more[0]!.group.expiry), 5_000)
     bank = await openBank({ home: { ...home, own: { ...home.own, redemptionMs: 0 } } })
     expect(await expired(more)).toBe(3)
   })

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { encodeMisconduct } from '../../proto/channel/misconduct.ts'
@@ -91,10 +92,7 @@ async function agree(
 
 const balances = ({ user, shop }: Party): bigint[] => [bank.account(user).balance, bank.account(shop).balance]
 const settled = (party: Party): Promise<unknown> =>
-  vi.waitFor(() => expect(bank.channels.show(party.channel).status?.state).toBe('settled'), {
-    timeout: 5_000,
-    interval: 5,
-  })
+  eventually(() => expect(bank.channels.show(party.channel).status?.state).toBe('settled'), 5_000, 5)
 
 let nonce = 0
 
@@ -198,7 +196,7 @@ describe('a channel', () => {
     const { certificate } = await identify(net, 'bank', 'bank', keyOf('bank'))
     admit(net, certificate, 1n)
     const { fingerprint } = certificate.facts
-    await vi.waitFor(() => expect(bank.home.members.ofCertificate(fingerprint)).toBeDefined())
+    await eventually(() => expect(bank.home.members.ofCertificate(fingerprint)).toBeDefined())
     for (const named of [fingerprint, bank.home.fingerprint])
       expect(await bank.openChannel(await agree({ bank: named }))).toMatchObject({ status: { state: 'open' } })
   })
@@ -267,7 +265,7 @@ describe('a channel', () => {
     const submitted = vi.spyOn(bank.client, 'submit')
     const closes = all.map(each => bank.channels.close(each.channel, each.joint(1), 'client').catch(() => {}))
     const vendors = bank.channels.close(last.channel, last.joint(1), 'vendor')
-    await vi.waitFor(() => expect(submitted).toHaveBeenCalledTimes(33)).finally(() => submitted.mockRestore())
+    await eventually(() => expect(submitted).toHaveBeenCalledTimes(33)).finally(() => submitted.mockRestore())
     net.ledger.release()
     await Promise.all([...closes, vendors])
   })
@@ -282,7 +280,7 @@ describe('a channel', () => {
     const closing = bank.channels.close(honest.channel, honest.joint(3))
     await expect(closes[1]).rejects.toMatchObject({ code: 'rate_limited' })
     const { height } = net.ledger
-    await vi.waitFor(() =>
+    await eventually(() =>
       expect(net.validators[0]!.frames.filter(({ type }) => type === 'submit').slice(-3)).toHaveLength(3),
     )
     net.ledger.release()
@@ -314,7 +312,7 @@ describe('a channel', () => {
     await bank.channels.close(party.channel, party.byClient(2))
     const submit = vi.spyOn(ChannelBook.prototype, 'submit').mockImplementation(end as never)
     onTestFinished(() => submit.mockRestore())
-    await vi.waitFor(() => expect(logged).toContainEqual(expect.objectContaining({ kind: 'channel_unsettled' })), 5_000)
+    await eventually(() => expect(logged).toContainEqual(expect.objectContaining({ kind: 'channel_unsettled' })), 5_000)
     return { party, submit }
   }
 
@@ -328,7 +326,7 @@ describe('a channel', () => {
 
   it('is not asked about without pause if validators turn the bank away', async () => {
     const { party, submit } = await unsettled(() => Promise.reject(new MupibError('certificate_dead', 'for good')))
-    await vi.waitFor(() => expect(bank.channels.show(party.channel).due).toBeGreaterThan(Date.now()))
+    await eventually(() => expect(bank.channels.show(party.channel).due).toBeGreaterThan(Date.now()))
     expect(submit).toHaveBeenCalledOnce()
     submit.mockRestore()
     await reopen()
@@ -347,7 +345,7 @@ describe('a channel that is paid out', () => {
     const closes = (): number => net.ledger.order.filter(({ kind }) => kind === 'channelClose').length
     const before = closes()
     await reopen()
-    await expect.poll(() => files.file(party.channel)!.due).toBeUndefined()
+    await eventually(() => expect(files.file(party.channel)!.due).toBeUndefined())
     expect(closes()).toBe(before)
   })
 })
@@ -357,13 +355,13 @@ describe('an opening that the ledger does not take', () => {
     net.ledger.isHolding = true
     const party = await agree({ openBy: Date.now() + 15_000 })
     const waiting = expect(bank.openChannel(party)).rejects.toMatchObject({ code: 'stopped' })
-    await vi.waitFor(() => expect(balances(party)[0]).toBe(70n), { interval: 1 })
+    await eventually(() => expect(balances(party)[0]).toBe(70n), 1_000, 1)
     await reopen()
     await waiting
     expect(balances(party)).toEqual([70n, 0n])
     net.ledger.passTo(party.terms.openBy)
     net.ledger.release()
-    await vi.waitFor(() => expect(balances(party)[0]).toBe(100n), { timeout: 5_000, interval: 5 })
+    await eventually(() => expect(balances(party)[0]).toBe(100n), 5_000, 5)
     expect(bank.channels.show(party.channel)).toMatchObject({ refusal: 'too_late', due: undefined })
     await expect(bank.openChannel(party)).rejects.toMatchObject({ code: 'too_late' })
     expect((await bank.books()).check.holds).toBe(true)

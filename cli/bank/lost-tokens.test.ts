@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
@@ -380,14 +381,14 @@ it('also from escrow that comes back only after the recovery', async () => {
   const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 1_000 }
   net.ledger.isHolding = true
   const opening = bank.openChannel(createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms))
-  await vi.waitUntil(() => Date.now() > terms.openBy, 5_000)
+  await until(() => Date.now() > terms.openBy, 5_000)
   const copy = store.snapshot()
   net.ledger.release()
   await expect(opening).rejects.toMatchObject({ code: 'too_late' })
   await buy(alice, 30)
   await restart(copy)
-  await expect.poll(async () => (await bank.books()).own.escrow, { timeout: 5_000 }).toBe(0n)
-  await expect.poll(faults).toEqual([])
+  await eventually(async () => expect((await bank.books()).own.escrow).toBe(0n), 5_000)
+  await eventually(async () => expect(await faults()).toEqual([]))
   expect(balance(alice)).toBe(0n)
 })
 
@@ -514,7 +515,7 @@ describe('with a record that is undecided here', () => {
         return frame.type === 'submit'
       }
     work().catch(() => {})
-    await vi.waitUntil(() => held)
+    await until(() => held, 1_000)
     await bank.close()
     for (const validator of net.validators) validator.script = undefined
     return held!
@@ -566,6 +567,6 @@ describe('with a record that is undecided here', () => {
     const copy = store.snapshot()
     const answer = spend(alice, await bank.issueFinal({ holder: alice.publicKey, count: 5, order }))
     await restart(copy, false)
-    await vi.waitFor(async () => expect((await bank.redeem([answer], 'operator')).balance).toBe(5n), 5_000)
+    await eventually(async () => expect((await bank.redeem([answer], 'operator')).balance).toBe(5n), 5_000)
   })
 })

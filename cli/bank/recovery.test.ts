@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
 import { signRecord, unnumbered } from '../../proto/records.ts'
@@ -99,7 +100,7 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
   await bank.close()
   await open()
   carryElsewhere(late)
-  await vi.waitFor(() => expect(balance(alice)).toBe(25n), { timeout: 5_000, interval: 5 })
+  await eventually(() => expect(balance(alice)).toBe(25n), 5_000, 5)
   await bank.channels.close(running.channel, running.byVendor(10))
   await bank.channels.close(late.channel, late.joint(0))
   expect([balance(alice), balance(bob), balance(shop)]).toEqual([55n, 34n, 51n])

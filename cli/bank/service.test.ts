@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { sha256Hex } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
@@ -72,7 +73,7 @@ describe('accounts', () => {
     // nor can a user wait under the key of an auditor that has no account yet
     const coming = await identify(served.net, 'auditor', 'coming')
     admit(served.net, coming.certificate)
-    await vi.waitUntil(() => served.bank.home.members.find('auditor', 'coming'))
+    await until(() => served.bank.home.members.find('auditor', 'coming'), 1_000)
     await expect(served.open(await identify(served.net, 'user', 'squatter', coming.key))).rejects.toMatchObject(
       conflict,
     )
@@ -131,7 +132,7 @@ describe('withdrawals', () => {
     onTestFinished(() => void vi.restoreAllMocks())
     served.net.ledger.isHolding = true
     const repeats = [1, 2, 3].map(() => served.withdraw(user, 6))
-    await vi.waitFor(() => expect(issue).toHaveResolvedTimes(3), 20_000)
+    await eventually(() => expect(issue).toHaveResolvedTimes(3), 20_000)
     // a scan must not wait for the ledger
     expect(scan).not.toHaveBeenCalled()
     served.net.ledger.release()
@@ -289,7 +290,7 @@ describe('redemption and transfers', () => {
     expect(await bring(transferTo(vendor, 7n, 'p1', { signer }))).toMatchObject({ results: [{ state: 'repeated' }] })
     const poor = await identify(served.net, 'auditor', 'poor')
     admit(served.net, poor.certificate)
-    await vi.waitUntil(() => served.bank.home.members.find('auditor', 'poor'))
+    await until(() => served.bank.home.members.find('auditor', 'poor'), 1_000)
     expect(await bring(transferTo(vendor, 1n, 'p6', {}, poor))).toMatchObject({ results: [{ state: 'no_account' }] })
     expect(await served.ask(served.auditor, 'GET', '/account')).toMatchObject({ balance: '2' })
     expect(await served.ask(vendor, 'GET', '/account')).toMatchObject({ balance: '8' })
@@ -321,7 +322,7 @@ describe('redemption and transfers', () => {
     const third = await identify(served.net, 'auditor', 'auditor', keyOf('a new key'))
     for (const { certificate } of [second, third]) admit(served.net, certificate)
     const { members } = served.bank.home
-    await vi.waitFor(() => expect(members.ofCertificate(third.certificate.facts.fingerprint)).toBeDefined())
+    await eventually(() => expect(members.ofCertificate(third.certificate.facts.fingerprint)).toBeDefined())
     const balance = String(BigInt(balanceBefore.balance) + 2n)
     expect(await served.ask(third, 'POST', '/redemptions', { answers: [answer] })).toMatchObject({ balance })
     const first = served.net.genesis.members.find(({ role }) => role === 'auditor')!.certificate

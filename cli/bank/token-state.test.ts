@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
 import { signPayload } from '../../proto/token.ts'
 import type { Identity } from '../shared/identity.ts'
 import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
@@ -33,7 +34,7 @@ it('a bank tells a holder what it knows of the own tokens', async () => {
   const returning = tokens
     .slice(0, 2)
     .map(token => served.ask(alice, 'POST', '/returns', returnToJson(returnWith(network, alice.key, [token]))))
-  await vi.waitFor(async () => expect(await ask(alice)).toEqual(['queued', 'queued', 'unknown']))
+  await eventually(async () => expect(await ask(alice)).toEqual(['queued', 'queued', 'unknown']))
   served.net.ledger.release()
   await Promise.all(returning)
   expect(await ask(alice)).toEqual(['consumed', 'consumed', 'unknown'])

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import * as machine from '../../node/connections-max.ts'
+import { until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
@@ -96,7 +97,7 @@ it('has only so many calls open at a silent relay, and still asks it for news an
   const ledger = await hearing(() => ({ height: 1, channels: [] }), ending.signal, silent)
   const { channel } = testChannel().client
   const calls = Promise.allSettled(Array.from({ length: 10 }, () => ledger.status(channel, relay)))
-  await vi.waitUntil(() => open >= 4, { timeout: 10_000 })
+  await until(() => open >= 4, 10_000)
   expect(await ledger.news(relay, 0)).toMatchObject({ height: 1 })
   await expect(ledger.status(channel, { name: 'bank', role: 'bank' })).rejects.toMatchObject({ code: 'not_found' })
   expect(open).toBe(4)
@@ -111,7 +112,7 @@ it('a client whose bank and auditor are away hears another auditor under its adm
   await wallet.close()
   const identity = await identify(world.net, 'auditor', 'second', keyOf('next'))
   admit(world.net, identity.certificate)
-  await vi.waitUntil(() => world.bank.home.members.certificate(identity.certificate.facts.fingerprint))
+  await until(() => world.bank.home.members.certificate(identity.certificate.facts.fingerprint), 1_000)
   const server = createServer({ identity, checks: new CertificateChecks(identity.roots) })
   server.get('/channels', { config: { access: ['user'] } }, () => ({ height: 1, channels: [] }))
   server.get<{ Querystring: { membership: string } }>('/members', { config: { access: ['user'] } }, ({ query }) => {

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { createHost, type Host, peerIdFromPublicKey } from '../../node/p2p/host.ts'
 import { openSession } from '../../node/p2p/sessions.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'
 import { linkOf } from '../../proto/channel/payment.ts'
 import { checkClaim } from '../../proto/channel/payword.ts'
@@ -222,7 +223,7 @@ describe('a channel over streams', () => {
     const start = world.vendorStore.payment(world.channel, 0)!
     const hello: ClientMessage = { type: 'hello', channel: world.channel, start, made: 3, served: 0 }
     await world.sendUntilCut([hello, hello])
-    await expect.poll(() => reading.length).toBe(3)
+    await eventually(() => expect(reading.length).toBe(3))
     for (const end of reading) end()
   })
 
@@ -234,7 +235,7 @@ describe('a channel over streams', () => {
     // its store says that none has arrived, so all come again
     await world.startClient(ahead)
     expect(world.client.served).toBe(0)
-    await expect.poll(() => world.client.served, { timeout: 10_000 }).toBe(ahead)
+    await eventually(() => expect(world.client.served).toBe(ahead), 10_000)
   })
 
   it('never keeps its vendor busy with more than a few slow locks at once', async () => {
@@ -258,10 +259,10 @@ describe('a channel over streams', () => {
     pace.charge('somebody else', 0)
     pace.charge(peerIdFromPublicKey(clientKey.publicKey), 3_600_000)
     world.pay(1).catch(() => {})
-    await expect.poll(() => resting.mock.calls.length).toBe(1)
+    await eventually(() => expect(resting.mock.calls.length).toBe(1))
     await world.vendor.ledger(world.channel, { state: 'open', index: 0 })
     world.pay(4).catch(() => {})
-    await expect.poll(() => resting.mock.calls.length).toBe(2)
+    await eventually(() => expect(resting.mock.calls.length).toBe(2))
     await world.vendor.stop()
     expect(world.served).toEqual([1, 2])
   })
@@ -293,7 +294,7 @@ describe('a channel over streams', () => {
       onFailure: error => failures.push(error),
     })
     world.client.pay(noItem).catch(() => {})
-    await expect.poll(async () => (await world.vendor.progress(world.channel))!.held).toBe(1)
+    await eventually(async () => expect((await world.vendor.progress(world.channel))!.held).toBe(1))
     const stopped = world.vendor.stop()
     // the turn is still in progress when everything else has stopped
     await new Promise(resolve => setTimeout(resolve, 200))
@@ -315,12 +316,12 @@ describe('a channel over streams', () => {
     }
     const world = await ready({ deliver }, 8)
     world.pay(3).catch(() => {})
-    await expect.poll(async () => (await world.vendor.progress(world.channel))!.held).toBe(3)
+    await eventually(async () => expect((await world.vendor.progress(world.channel))!.held).toBe(3))
     world.pay(1).catch(() => {})
-    await expect.poll(() => world.client.made).toBe(4)
+    await eventually(() => expect(world.client.made).toBe(4))
     await world.crashClient()
     await world.startClient(8)
-    await expect.poll(() => world.client.isConnected).toBe(true)
+    await eventually(() => expect(world.client.isConnected).toBe(true))
     // its hello has arrived as well
     await new Promise(resolve => setTimeout(resolve, 100))
     goOn()
@@ -333,7 +334,7 @@ describe('a channel over streams', () => {
     const world = await ready({ lockBatch: 32, lockWaitMs: 5 }, 64)
     await world.pay(300)
     expect(world.served).toHaveLength(300)
-    await expect.poll(async () => (await world.vendor.progress(world.channel))!.checked).toBe(300)
+    await eventually(async () => expect((await world.vendor.progress(world.channel))!.checked).toBe(300))
     expect(await world.client.close()).toMatchObject({ form: 'joint', index: 300 })
   })
 
@@ -343,7 +344,7 @@ describe('a channel over streams', () => {
     await world.crashVendor()
     Object.assign(world.options, { lockWaitMs: 1 })
     await world.startVendor()
-    await expect.poll(async () => (await world.vendor.progress(world.channel))!.checked).toBe(2)
+    await eventually(async () => expect((await world.vendor.progress(world.channel))!.checked).toBe(2))
   })
 
   it('is taken up if it was by a vendor or a client that crashed, with no unit paid twice or lost', async () => {
@@ -376,7 +377,7 @@ describe('a channel over streams', () => {
     await world.offer()
     await world.startClient()
     const unit = world.client.pay(noItem)
-    await expect.poll(() => stateOf.mock.calls.length).toBeGreaterThan(0)
+    await eventually(() => expect(stateOf.mock.calls.length).toBeGreaterThan(0))
     expect((await world.vendor.progress(world.channel))!.held).toBe(0)
     expect(world.served).toEqual([])
     world.state = 'open'
@@ -411,7 +412,7 @@ describe('a channel over streams', () => {
     expect(world.claims.vendor).toMatchObject([{ form: 'vendor', index: 6 }])
     const later = world.client.pay(noItem)
     later.catch(() => {})
-    await expect.poll(() => world.faults).toEqual(['closed'])
+    await eventually(() => expect(world.faults).toEqual(['closed']))
     expect(world.served).toHaveLength(6)
     // an answer about an earlier state changes nothing
     await world.vendor.ledger(world.channel, { state: 'closing', index: 4 })
@@ -426,7 +427,7 @@ describe('a channel over streams', () => {
     Object.assign(world.options, { key: clientKey })
     await world.startVendor()
     world.client.pay(noItem).catch(() => {})
-    await expect.poll(() => world.faults, { timeout: 10_000 }).toEqual(['unknown_channel'])
+    await eventually(() => expect(world.faults).toEqual(['unknown_channel']), 10_000)
     expect(world.served).toHaveLength(2)
   })
 
@@ -457,9 +458,9 @@ describe('a channel over streams', () => {
     })
     const unit = world.client.pay(noItem)
     await world.crashVendor()
-    await expect.poll(() => world.client.isConnected).toBe(false)
+    await eventually(() => expect(world.client.isConnected).toBe(false))
     await world.startVendor()
-    await expect.poll(() => world.client.isConnected, { timeout: 5_000 }).toBe(true)
+    await eventually(() => expect(world.client.isConnected).toBe(true), 5_000)
     goOn()
     expect(await unit).toMatchObject({ index: 3 })
     expect(world.faults).toEqual([])
@@ -485,7 +486,7 @@ describe('a channel over streams', () => {
         return { state: next, effects: event.type === 'hello' ? [held] : effects }
       },
     })
-    await expect.poll(() => world.faults).toEqual(['holds_unpaid'])
+    await eventually(() => expect(world.faults).toEqual(['holds_unpaid']))
     expect(await world.client.closeAlone()).toMatchObject({ form: 'client', index: 0 })
   })
 

@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import * as p2p from '../../node/p2p/host.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { signClose } from '../../proto/channel/claims.ts'
@@ -223,7 +224,7 @@ describe('a channel of a wallet', () => {
     for (const command of ['show', 'close'])
       await expect(run(`channel ${command} x --vendor kiosk`)).rejects.toThrow('kiosk has no channel x')
     expect(await run(`channel close ${channel} --vendor kiosk`)).toMatch(/(ending|settled) +2 of 9/)
-    await expect.poll(async () => (await pair.till.channels!.list())[0]!.state).toBe('settled')
+    await eventually(async () => expect((await pair.till.channels!.list())[0]!.state).toBe('settled'))
     expect(await run('channel close --user alice')).toBe(
       'settled after 2 payments (vendor): 4 to the vendor, 14 back\n',
     )
@@ -248,7 +249,7 @@ describe('a channel of a wallet', () => {
     await pair.open(100)
     await pair.pay(3)
     const paying = pair.pay(40, { rate: 40 })
-    await expect.poll(async () => (await pair.till.channels!.list())[0]!.here.held).toBeGreaterThan(4)
+    await eventually(async () => expect((await pair.till.channels!.list())[0]!.here.held).toBeGreaterThan(4))
     await pair.restartTill()
     expect(await paying).toMatchObject({ paid: 40, served: 40, ended: null })
     expect(await closeChannel(pair.whose, undefined, { alone: false, wait: false })).toMatchObject({ paid: 86n })
@@ -280,7 +281,7 @@ describe('a channel of a wallet', () => {
     const [now, ahead] = [Date.now, expiry - 12_000 - Date.now()]
     vi.spyOn(Date, 'now').mockImplementation(() => now() + ahead)
     const paying = pair.pay(100, { rate: 40 })
-    await expect.poll(async () => (await pair.till.channels!.list())[0]!.here.held).toBeGreaterThan(4)
+    await eventually(async () => expect((await pair.till.channels!.list())[0]!.here.held).toBeGreaterThan(4))
     await pair.till.stop()
     expect(await paying).toMatchObject({ ended: 'not paid: expired' })
   })
@@ -308,7 +309,7 @@ describe('a channel of a wallet', () => {
     await pair.restartTill()
     const other = await pair.open(1)
     await closeChannel(pair.whose, other, { alone: true, wait: true })
-    await expect.poll(async () => (await pair.till.channels!.show(other)).state).toBe('settled')
+    await eventually(async () => expect((await pair.till.channels!.show(other)).state).toBe('settled'))
     await expect(openChannel(pair.whose, { channel })).rejects.toMatchObject({ code: 'already_settled' })
     expect(await pair.till.channels!.list()).toHaveLength(1)
   })
@@ -320,7 +321,7 @@ describe('a channel of a wallet', () => {
     const client = signClose(channel, 'client', 0, openWalletHome(pair.dir).key)
     const { channels } = pair.world.bank
     await channels.close(channel, { form: 'client', index: 0, client })
-    await expect.poll(() => channels.show(channel).status!.state, { timeout: 10_000 }).toBe('settled')
+    await eventually(() => expect(channels.show(channel).status!.state).toBe('settled'), 10_000)
     fs.rmSync(`${openVendorHome(pair.world.net.dir, 'kiosk').dir}/channels`, { recursive: true })
     vi.spyOn(ChannelLedger.prototype, 'news').mockRejectedValue(new MupibError('timeout', 'later'))
     await pair.restartTill()
@@ -441,7 +442,7 @@ describe('a channel of a wallet', () => {
     const pair = await Pair.start()
     const { fingerprint } = pair.till.till.home
     revoke(pair.world.net, fingerprint)
-    await vi.waitUntil(() => pair.world.bank.home.members.isDead(fingerprint))
+    await until(() => pair.world.bank.home.members.isDead(fingerprint), 1_000)
     for (const _ of ['before the news', 'after them'])
       await expect(pair.open()).rejects.toMatchObject({ code: 'certificate_dead' })
     expect(await showChannels(pair.whose)).toEqual([])
@@ -454,7 +455,7 @@ describe('a channel of a wallet', () => {
     await pair.open()
     const { fingerprint } = pair.till.till.home
     revoke(pair.world.net, fingerprint)
-    await vi.waitUntil(() => pair.world.bank.home.members.isDead(fingerprint))
+    await until(() => pair.world.bank.home.members.isDead(fingerprint), 1_000)
     await expect(pair.pay(1)).rejects.toMatchObject({ code: 'certificate_dead' })
     expect(await showChannels(pair.whose)).toMatchObject([{ made: 0 }])
   })
@@ -486,7 +487,7 @@ describe('a channel of a wallet', () => {
     const { open, status } = ChannelLedger.prototype
     vi.spyOn(ChannelLedger.prototype, 'open').mockImplementationOnce(async function (this: ChannelLedger, ...given) {
       await open.apply(this, given)
-      await expect.poll(() => auditor.channels.book.show(given[0]).status).toBeDefined()
+      await eventually(() => expect(auditor.channels.book.show(given[0]).status).toBeDefined())
       throw new MupibError('timeout', 'the bank does not answer')
     })
     await expect(pair.open()).rejects.toMatchObject({ code: 'timeout', hint: expect.stringContaining('--channel') })
@@ -515,7 +516,9 @@ describe('a channel of a wallet', () => {
     const channel = await pair.open(100)
     await pair.pay(8)
     expect(await pair.till.channels!.end(channel)).toMatchObject({ here: { phase: 'closed', held: 8 } })
-    await expect.poll(() => pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n })
+    await eventually(async () =>
+      expect(await pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n }),
+    )
     await expect(pair.pay(1)).rejects.toMatchObject({ code: 'already_settled' })
     expect(await closeChannel(pair.whose, channel, { alone: false, wait: false })).toMatchObject({ by: 'vendor' })
   })
@@ -526,7 +529,7 @@ describe('a channel of a wallet', () => {
     await pair.pay(8)
     const show = () => pair.till.channels!.show(channel)
     vi.useFakeTimers({ toFake: ['Date'], now: (await show()).expiry - 9_000, shouldAdvanceTime: true })
-    await expect.poll(show, { timeout: 10_000 }).toMatchObject({ paid: 16n })
+    await eventually(async () => expect(await show()).toMatchObject({ paid: 16n }), 10_000)
   })
 
   it("is claimed before the vendor's certificate expires", async () => {
@@ -534,7 +537,7 @@ describe('a channel of a wallet', () => {
     const channel = await pair.open(100)
     await pair.pay(8)
     Object.assign(pair.till.till.home.certificate.facts, { notAfter: Date.now() + 9_000 })
-    await expect.poll(() => pair.till.channels!.show(channel), { timeout: 10_000 }).toMatchObject({ paid: 16n })
+    await eventually(async () => expect(await pair.till.channels!.show(channel)).toMatchObject({ paid: 16n }), 10_000)
     await expect(pair.open(100)).rejects.toMatchObject({ code: 'channel_terms' })
   })
 
@@ -547,9 +550,11 @@ describe('a channel of a wallet', () => {
       await pair.restartTill()
       const homes = { client: openWalletHome(pair.dir), vendor: pair.till.till.home, bank: pair.world.bank.home }
       revoke(pair.world.net, homes[party].fingerprint)
-      await expect
-        .poll(() => pair.till.channels!.show(channel), { timeout: 10_000 })
-        .toMatchObject({ here: { phase: 'closed', held: 8 } })
+      await eventually(
+        async () =>
+          expect(await pair.till.channels!.show(channel)).toMatchObject({ here: { phase: 'closed', held: 8 } }),
+        10_000,
+      )
     },
   )
 
@@ -557,7 +562,7 @@ describe('a channel of a wallet', () => {
     const pair = await Pair.start()
     const settled = await pair.open()
     await closeChannel(pair.whose, settled, { alone: false, wait: true })
-    await expect.poll(async () => (await pair.till.channels!.show(settled)).state).toBe('settled')
+    await eventually(async () => expect((await pair.till.channels!.show(settled)).state).toBe('settled'))
     const open = await pair.open()
     const all = vi.spyOn(ChannelStore.prototype, 'channels')
     onTestFinished(() => all.mockRestore())
@@ -591,16 +596,14 @@ describe('a channel of a wallet', () => {
     await pair.till.stop()
     const { fingerprint, dir } = pair.till.till.home
     revoke(world.net, fingerprint)
-    await vi.waitUntil(() => world.bank.home.members.isDead(fingerprint))
+    await until(() => world.bank.home.members.isDead(fingerprint), 1_000)
     pair.till = await world.openTill(dir)
-    await expect
-      .poll(async () => (await pair.till.channels!.show(channel)).here.phase, { timeout: 10_000 })
-      .toBe('closed')
+    await eventually(async () => expect((await pair.till.channels!.show(channel)).here.phase).toBe('closed'), 10_000)
     await pair.till.stop()
     await writePartyHome(world.net, 'vendor', 'heir', { channels: channelTerms })
     fs.renameSync(path.join(dir, 'channels'), path.join(dir, '../heir/channels'))
     await world.till('heir', { channels: channelTerms })
-    await expect.poll(() => world.bank.channels.show(channel).status).toMatchObject({ by: 'vendor', index: 8 })
+    await eventually(() => expect(world.bank.channels.show(channel).status).toMatchObject({ by: 'vendor', index: 8 }))
   })
 
   it("goes on although somebody answers for the vendor's bank with a dead certificate", async () => {
@@ -611,14 +614,14 @@ describe('a channel of a wallet', () => {
     const identity = await identify(world.net, 'bank', 'bank')
     const { fingerprint } = identity.certificate.facts
     revoke(world.net, fingerprint)
-    await vi.waitUntil(() => pair.till.till.home.members.isDead(fingerprint), 5_000)
+    await until(() => pair.till.till.home.members.isDead(fingerprint), 5_000)
     const impostor = createServer({ identity, checks: new CertificateChecks(identity.roots) })
     let asked = 0
     impostor.get('/channels', { config: { access: ['vendor'] } }, async () => ({ asked: ++asked }))
     await world.serve('bank', impostor)
     await pair.restartTill()
     // more than two seconds of attempts, in which the till looks at its channels
-    await vi.waitUntil(() => asked > 20, 30_000)
+    await until(() => asked > 20, 30_000)
     expect((await pair.till.channels!.show(channel)).here.phase).toBe('open')
   })
 
@@ -725,9 +728,7 @@ describe('a channel of a wallet', () => {
     const { channels } = pair.world.bank
     const client = signClose(channel, 'client', 0, openWalletHome(pair.dir).key)
     await channels.close(channel, { form: 'client', index: 0, client })
-    await expect
-      .poll(() => channels.show(channel).status, { timeout: 20_000 })
-      .toMatchObject({ by: 'vendor', index: 8 })
+    await eventually(() => expect(channels.show(channel).status).toMatchObject({ by: 'vendor', index: 8 }), 20_000)
   })
 
   it('is contested while the news of other channels, which came first, are still being stored', async () => {
@@ -747,9 +748,10 @@ describe('a channel of a wallet', () => {
       return putCertified.apply(this, given)
     })
     await pair.restartTill()
-    await vi
-      .waitFor(() => expect(channels.show(channel).status).toMatchObject({ by: 'vendor', index: 8 }), 10_000)
-      .finally(slow.resolve)
+    await eventually(
+      () => expect(channels.show(channel).status).toMatchObject({ by: 'vendor', index: 8 }),
+      10_000,
+    ).finally(slow.resolve)
   })
 
   it('has its claim carried by an auditor if the bank takes it and is silent', async () => {
@@ -760,7 +762,7 @@ describe('a channel of a wallet', () => {
     const silent = await SilentService.start(pair.world, 'bank')
     await pair.till.channels!.end(channel)
     const settled = { state: 'settled', paid: 16n }
-    await expect.poll(() => pair.till.channels!.show(channel), { timeout: 10_000 }).toMatchObject(settled)
+    await eventually(async () => expect(await pair.till.channels!.show(channel)).toMatchObject(settled), 10_000)
     expect(silent.calls).toBeGreaterThan(0)
   })
 
@@ -776,12 +778,14 @@ describe('a channel of a wallet', () => {
     liar.post('/channels/:channel/close', { config: { access: ['vendor'] } }, async () => ({ answer }))
     await world.serve('bank', liar)
     await pair.till.channels!.end(channel)
-    await expect
-      .poll(() => pair.till.channels!.show(channel), { timeout: 10_000 })
-      .toMatchObject({
-        state: 'settled',
-        paid: 16n,
-      })
+    await eventually(
+      async () =>
+        expect(await pair.till.channels!.show(channel)).toMatchObject({
+          state: 'settled',
+          paid: 16n,
+        }),
+      10_000,
+    )
   })
 
   it('is contested by a vendor that died when it had heard of the close, and had made no claim', async () => {
@@ -797,7 +801,9 @@ describe('a channel of a wallet', () => {
     await store.putCertified(channel, answer)
     await store.close()
     await pair.restartTill()
-    await expect.poll(() => pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n })
+    await eventually(async () =>
+      expect(await pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n }),
+    )
   })
 
   it('has evidence brought to the bank by a vendor that was stopped first, also once it is settled', async () => {
@@ -805,7 +811,7 @@ describe('a channel of a wallet', () => {
     const channel = await pair.open(100)
     await pair.pay(8)
     await pair.till.channels!.end(channel)
-    await expect.poll(() => pair.till.channels!.show(channel)).toMatchObject({ state: 'settled' })
+    await eventually(async () => expect(await pair.till.channels!.show(channel)).toMatchObject({ state: 'settled' }))
     await pair.till.stop()
     // the vendor caught its client cheating while the bank was away
     const { key } = openWalletHome(pair.dir)
@@ -816,7 +822,9 @@ describe('a channel of a wallet', () => {
     await store.write(channel, { misconduct: { kind: 'conflicting_payments', first, second } })
     await store.close()
     await pair.restartTill()
-    await expect.poll(() => pair.world.bank.reputation(toHex(key.publicKey))).toMatchObject({ reputation: 50 })
+    await eventually(async () =>
+      expect(await pair.world.bank.reputation(toHex(key.publicKey))).toMatchObject({ reputation: 50 }),
+    )
     expect(await evidenceOf(pair, 'conflicting_payments')).toMatchObject({ guilty: expect.stringMatching(/^user /) })
   })
 
@@ -826,7 +834,7 @@ describe('a channel of a wallet', () => {
     await pair.pay(3)
     const client = signClose(channel, 'client', 1, openWalletHome(pair.dir).key)
     await pair.world.bank.channels.close(channel, { form: 'client', index: 1, client })
-    await expect.poll(() => pair.till.channels!.show(channel)).toMatchObject({ state: 'settled' })
+    await eventually(async () => expect(await pair.till.channels!.show(channel)).toMatchObject({ state: 'settled' }))
     expect(await evidenceOf(pair, 'contested_close')).toMatchObject({
       proved: expect.stringContaining('proved 3 payments'),
     })
@@ -839,7 +847,7 @@ describe('a channel of a wallet', () => {
     // otherwise a request that is still open at the bank would wait there
     await pair.restartTill()
     // with pauses as long as elsewhere, this many calls would take a minute
-    await expect.poll(() => silent.calls, { timeout: 10_000 }).toBeGreaterThan(9)
+    await eventually(() => expect(silent.calls).toBeGreaterThan(9), 10_000)
   })
 
   it('sells a file in pieces, each at its place', async () => {
@@ -927,7 +935,7 @@ describe('a channel of a wallet', () => {
     await pair.till.channels!.end(channel)
     const client = signClose(channel, 'client', 2, openWalletHome(pair.dir).key)
     await pair.world.bank.channels.close(channel, { form: 'client', index: 2, client })
-    await expect.poll(async () => (await pair.till.channels!.show(channel)).state).toBe('closing')
+    await eventually(async () => expect((await pair.till.channels!.show(channel)).state).toBe('closing'))
     await pair.till.stop()
     claims.mockClear()
     await pair.restartTill()
@@ -955,10 +963,7 @@ describe('a channel of a wallet', () => {
     await pair.till.channels!.end(ended)
     expect(await takingRoom()).toBe(2)
     await closeChannel(pair.whose, closed, { alone: true, wait: false })
-    await vi.waitUntil(
-      () => checkRoom.mock.lastCall![0].filter(({ needsNoClaim }) => needsNoClaim).length === 2,
-      10_000,
-    )
+    await until(() => checkRoom.mock.lastCall![0].filter(({ needsNoClaim }) => needsNoClaim).length === 2, 10_000)
     await pair.restartTill()
     expect(await takingRoom()).toBe(1)
   })
@@ -972,7 +977,7 @@ describe('a channel of a wallet', () => {
     const role = () => isAdmitted(p2p.peerIdFromPublicKey(key.publicKey))
     expect(role()).toBe('user')
     revoke(pair.world.net, fingerprint)
-    await expect.poll(role, { timeout: 10_000 }).toBeUndefined()
+    await eventually(async () => expect(await role()).toBeUndefined(), 10_000)
   })
 
   it('is one of no more than 64 that its client has at the vendor', async () => {
@@ -1083,7 +1088,7 @@ describe('a channel of a wallet', () => {
       return written.then(() => create.call(this, stored))
     })
     const copies = Promise.allSettled([first!(), first!(new Uint8Array(64))])
-    await vi.waitUntil(() => held.mock.calls.length > 0)
+    await until(() => held.mock.calls.length > 0, 1_000)
     const refusal = await last!().catch(error => error)
     write()
     expect(await copies).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'bad_signature' } }])

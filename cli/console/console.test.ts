@@ -4,7 +4,8 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
 import { genesisHash, genesisToJson } from '../../proto/genesis.ts'
 import { answerToJson } from '../../proto/proof.ts'
 import { createAnswer, digestOfName, testGenesis } from '../../proto/testing/fixtures.ts'
@@ -73,7 +74,7 @@ test('works while the first validator is down, and says that evidence may be mis
 test('calls a validator silent that sends events and no status', async () => {
   const { ask } = await open(await validator('v1', { '/status': undefined }))
   const states = async () => (await ask<Now>('/now')).validators.map(({ state }) => state)
-  await vi.waitFor(async () => expect(await states()).toEqual(['silent', 'voting', 'voting', 'voting']), 10_000)
+  await eventually(async () => expect(await states()).toEqual(['silent', 'voting', 'voting', 'voting']), 10_000)
 })
 
 test.skipIf(!chromium)(`shows no token as spent by a certified record that lacks it${chromiumNote}`, async () => {

@@ -5,7 +5,7 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage } from
 import { connect } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
-import { until } from '../../node/testing/p2p.ts'
+import { until } from '../../node/testing/waiting.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'

@@ -2,6 +2,7 @@ import * as http from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
 import { exchange, type HttpRequest } from './exchange.ts'
 
 const servers: http.Server[] = []
@@ -143,6 +144,6 @@ describe('a service that is faulty', () => {
     const url = await serve(({ socket }) => sockets.push(socket) && socket.write(done))
     await ask(url)
     sockets[0]!.write('\r\n')
-    await vi.waitFor(() => expect(sockets[0]!.closed).toBe(true), 3_000)
+    await eventually(() => expect(sockets[0]!.closed).toBe(true), 3_000)
   })
 })

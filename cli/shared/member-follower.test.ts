@@ -3,6 +3,7 @@ import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { parseCertificate } from '../../proto/certificates.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
@@ -85,7 +86,7 @@ describe('revocations', () => {
     expect(members.isDead(user)).toBe(true)
     expect(members.isDead(auditor)).toBe(false)
     await decide(revocation(auditor, 2, first.digest))
-    await vi.waitFor(() => expect(members.isDead(auditor)).toBe(true))
+    await eventually(() => expect(members.isDead(auditor)).toBe(true))
     // the certificate is revoked, but its member may get another one
     expect(members.named('auditor', 'auditor').hasEnded).toBe(false)
     expect(members.isDead(other)).toBe(false)
@@ -98,7 +99,7 @@ describe('revocations', () => {
     expect((await decide({ ...end('bank'), tokenValue: 2n })).refusal).toBe('token_value')
     const last = digestOfName('the last certificate')
     await decide(revocation(last, 2, first.digest))
-    await vi.waitFor(() => expect(members.isDead(last)).toBe(true))
+    await eventually(() => expect(members.isDead(last)).toBe(true))
     const bank = memberOf('bank').certificate.fingerprint
     expect([user, other, bank].map(certificate => members.isDead(certificate))).toEqual([true, false, false])
     expect(members.named('bank', 'bank').hasEnded).toBe(false)
@@ -127,7 +128,7 @@ describe('revocations', () => {
         return true
       }
     const opening = open()
-    await vi.waitFor(() => expect(logged.at(-1)).toContain(digest))
+    await eventually(() => expect(logged.at(-1)).toContain(digest))
     for (const validator of net.validators) validator.script = undefined
     expect((await opening).members.isDead(user)).toBe(true)
   })
@@ -137,7 +138,7 @@ describe('revocations', () => {
     const failure = new Error('the disk is full')
     vi.spyOn(book, 'take').mockRejectedValue(failure)
     await decide(revocation(user))
-    await vi.waitFor(() => expect(errors.splice(0)).toEqual([failure]))
+    await eventually(() => expect(errors.splice(0)).toEqual([failure]))
   })
 
   it('do not hold up an end while nobody is connected, nor an opening that ends with the client', async () => {
@@ -147,7 +148,7 @@ describe('revocations', () => {
     for (const validator of net.validators)
       validator.script = frame => frame.type === 'fetchRecord' && frame.digest === digest
     net.ledger.release()
-    await vi.waitFor(() =>
+    await eventually(() =>
       expect(net.validators.some(({ frames }) => frames.at(-1)?.type === 'fetchRecord')).toBe(true),
     )
     for (const validator of net.validators) await validator.stop()
@@ -170,7 +171,7 @@ describe('members', () => {
     const check = () => checks.check(renewed.certificate.der, ['auditor'], Date.now())
     expect(check().name).toBe('auditor')
     await decide(end('auditor'))
-    await vi.waitFor(() => expect(check).toThrow(expect.objectContaining({ code: 'certificate_dead' })))
+    await eventually(() => expect(check).toThrow(expect.objectContaining({ code: 'certificate_dead' })))
     await close()
     expect((await open()).members.named('auditor', 'auditor').hasEnded).toBe(true)
   })
@@ -191,13 +192,13 @@ describe('members', () => {
     const renewal = digestOfName('renewed')
     const { digest } = await admit('bank', renewal, certificate.publicKey, 1, zeroDigest)
     await admit('bank-2', other, keyOf('bank-2').publicKey, 2, digest)
-    await vi.waitFor(() => expect(members.find('bank', 'bank-2')).toBeDefined())
+    await eventually(() => expect(members.find('bank', 'bank-2')).toBeDefined())
     expect(members.bankOf(renewal)?.name).toBe('bank')
     expect(members.bankOf(certificate.fingerprint)?.name).toBe('bank')
     expect(members.current('bank', 'bank', Date.now()).fingerprint).toBe(renewal)
     // whoever stole the key could use any certificate for it
     await decide(revocation(renewal))
-    await vi.waitFor(() => expect(members.isDead(certificate.fingerprint)).toBe(true))
+    await eventually(() => expect(members.isDead(certificate.fingerprint)).toBe(true))
     expect(() => members.current('bank', 'bank', Date.now())).toThrow(
       expect.objectContaining({ code: 'certificate_dead' }),
     )

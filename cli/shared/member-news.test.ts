@@ -2,6 +2,7 @@
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
@@ -34,7 +35,7 @@ describe('news of members', () => {
     await wallet.withdraw(2)
     expect((await wallet.pay(newspaper)).entry.state).toBe('delivered')
     revoke(world.net, wallet.home.fingerprint)
-    await vi.waitFor(() => expect(till.home.members.isDead(wallet.home.fingerprint)).toBe(true), 5_000)
+    await eventually(() => expect(till.home.members.isDead(wallet.home.fingerprint)).toBe(true), 5_000)
     expect((await wallet.pay(newspaper)).problem).toMatchObject({ code: 'certificate_dead' })
   })
 
@@ -66,7 +67,7 @@ describe('news of members', () => {
     const auditor = await world.scriptedAuditor()
     const { till } = await world.till('kiosk')
     revoke(world.net, digestOfName('somebody'))
-    await vi.waitFor(() => expect(till.home.members.isDead(digestOfName('somebody'))).toBe(true), 5_000)
+    await eventually(() => expect(till.home.members.isDead(digestOfName('somebody'))).toBe(true), 5_000)
     const answer = toHex(encodeRecordAnswer(world.bank.book.after('revocation', 0)!.answer))
     let asked = 0
     const repeat = (): object => {
@@ -88,7 +89,7 @@ describe('news of members', () => {
     })
     let recoveredAt = 0
     Object.defineProperty(auditor, 'members', { get: () => ({ recoveredAt: ++recoveredAt }) })
-    await vi.waitFor(() => expect(begun.length).toBeGreaterThan(1), 20_000)
+    await eventually(() => expect(begun.length).toBeGreaterThan(1), 20_000)
     expect(begun[1]! - begun[0]!).toBeGreaterThan(1_450)
   })
 
@@ -99,7 +100,7 @@ describe('news of members', () => {
     onTestFinished(() => bringBack.mockRestore())
     const told = vi.fn(() => ({ recoveredAt }))
     Object.defineProperty(auditor, 'members', { get: told })
-    await vi.waitUntil(() => told.mock.calls.length > 1, 20_000)
+    await until(() => told.mock.calls.length > 1, 20_000)
     expect(bringBack).not.toHaveBeenCalled()
   })
 
@@ -108,22 +109,22 @@ describe('news of members', () => {
     const { till } = await world.till('kiosk')
     const { fingerprint } = thief.identity.certificate.facts
     revoke(world.net, fingerprint)
-    await vi.waitUntil(() => till.home.members.isDead(fingerprint), 5_000)
+    await until(() => till.home.members.isDead(fingerprint), 5_000)
     let recoveredAt = 0
     Object.defineProperty(thief, 'members', { get: () => ({ recoveredAt: ++recoveredAt }) })
     // the till asks again only after it has dealt with a reply
-    await vi.waitUntil(() => recoveredAt > 1, 20_000)
+    await until(() => recoveredAt > 1, 20_000)
     expect(till.store.lossOf('auditor')).toBe(0)
   })
 
   it("has a till notice a start of its bank although the bank's clock was ahead at the one before", async () => {
     await world.scriptedAuditor()
     const { till, stop } = await world.till('kiosk')
-    await vi.waitUntil(() => till.store.lossOf('bank') === world.bank.startedAt)
+    await until(() => till.store.lossOf('bank') === world.bank.startedAt, 1_000)
     await till.store.putLoss('bank', Date.now() + 60_000)
     await stop()
     const again = await world.till('kiosk')
-    await vi.waitUntil(() => again.till.store.lossOf('bank') === world.bank.startedAt, 5_000)
+    await until(() => again.till.store.lossOf('bank') === world.bank.startedAt, 5_000)
   })
 
   it('ends sales on which an auditor can rule no more', async () => {
@@ -136,7 +137,7 @@ describe('news of members', () => {
     await wallet.withdraw(1)
     expect((await wallet.pay(newspaper)).entry.state).toBe('open')
     endMember(world.net, 'auditor')
-    await vi.waitFor(async () => expect(await till.sales()).toMatchObject([{ state: 'refused' }]), 10_000)
+    await eventually(async () => expect(await till.sales()).toMatchObject([{ state: 'refused' }]), 10_000)
     // nobody can use the payment any more, so the bank takes its token back
     expect([wallet.balance().pledged, world.moneyOf(wallet)]).toEqual([1, 9n])
     await wallet.close()
@@ -152,9 +153,9 @@ describe('news of members', () => {
     await wallet.withdraw(1)
     for (const validator of world.net.validators) validator.script = frame => frame.type === 'submit'
     const paying = wallet.pay(newspaper)
-    await vi.waitFor(() => expect(till.status()).toMatchObject({ waiting: 1 }), 5_000)
+    await eventually(() => expect(till.status()).toMatchObject({ waiting: 1 }), 5_000)
     endMember(world.net, 'auditor')
-    await vi.waitFor(async () => expect(await till.sales()).toMatchObject([{ state: 'refused' }]), 10_000)
+    await eventually(async () => expect(await till.sales()).toMatchObject([{ state: 'refused' }]), 10_000)
     await paying
   })
 
@@ -166,14 +167,14 @@ describe('news of members', () => {
     await world.serve('auditor', server)
     expect((await wallet.recover(true)).problem).toMatchObject({ fields: { fault: 'not_admitted' } })
     admit(world.net, identity.certificate)
-    await vi.waitUntil(() => world.bank.home.members.certificate(identity.certificate.facts.fingerprint))
+    await until(() => world.bank.home.members.certificate(identity.certificate.facts.fingerprint), 1_000)
     expect((await wallet.recover(true)).problem).toBeUndefined()
   })
 
   it('reaches a wallet that needs it over a link on which it takes three seconds', async () => {
     const { certificate } = await identify(world.net, 'auditor', 'late')
     admit(world.net, certificate)
-    await vi.waitUntil(() => world.bank.home.members.certificate(certificate.facts.fingerprint))
+    await until(() => world.bank.home.members.certificate(certificate.facts.fingerprint), 1_000)
     const { exchange } = exchanges
     const slow = vi.spyOn(exchanges, 'exchange').mockImplementation(async request => {
       if (request.limitMs < 3_000) throw new MupibError('timeout', 'too slow')
@@ -210,7 +211,7 @@ describe('news of members', () => {
     expect(() => readAuthorization(authorization, elsewhere, 'auditor', payment, 'auditor')).toThrow('another network')
     const { fingerprint } = auditor.identity.certificate.facts
     revoke(world.net, fingerprint)
-    await vi.waitFor(() => expect(world.bank.home.members.isDead(fingerprint)).toBe(true))
+    await eventually(() => expect(world.bank.home.members.isDead(fingerprint)).toBe(true))
     await wallet.recover()
     expect(read('another')).toThrow(expect.objectContaining({ code: 'certificate_dead' }))
     // the auditor itself confirms it under its new certificate
@@ -228,7 +229,7 @@ describe('a bank that has renewed its certificate', () => {
     await world.renewBank()
     await wallet.withdraw(3)
     // until the till has heard of the new certificate, it refuses such tokens
-    await vi.waitFor(() => expect(till.home.members.bankOf(world.bank.home.fingerprint)).toBeDefined(), 5_000)
+    await eventually(() => expect(till.home.members.bankOf(world.bank.home.fingerprint)).toBeDefined(), 5_000)
     for (const price of [2n, 1n]) expect((await wallet.pay({ ...newspaper, price })).entry.state).toBe('delivered')
     const file = path.join(world.net.dir, 'alice.json')
     await backUp(wallet, file, undefined)
@@ -237,7 +238,7 @@ describe('a bank that has renewed its certificate', () => {
     const folder = path.join(world.net.dir, 'users', 'alice-2')
     await restoreWallet(file, folder, world.net.dir, undefined)
     const restored = await world.openWallet(folder)
-    await vi.waitFor(async () => expect((await restored.recover()).problem).toBeUndefined(), 10_000)
+    await eventually(async () => expect((await restored.recover()).problem).toBeUndefined(), 10_000)
     expect(restored.balance()).toMatchObject({ tokens: 2, unchecked: 0 })
   })
 })

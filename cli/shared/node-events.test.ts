@@ -2,9 +2,10 @@
 
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { expect, it, vi } from 'vitest'
+import { expect, it } from 'vitest'
 import { type NodeReader, startHttp } from '../../node/monitoring/http.ts'
 import { collectGarbage } from '../../node/testing/garbage.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { nodeEvents } from './node-events.ts'
 
 it('ends with its signal, also after garbage was collected, and with its reader', async () => {
@@ -29,9 +30,9 @@ it('ends with its signal, also after garbage was collected, and with its reader'
   }
   abort.abort()
   expect(await next).toMatchObject({ done: true })
-  await vi.waitFor(() => expect(listeners).toBe(0))
+  await eventually(() => expect(listeners).toBe(0))
   for await (const _ of nodeEvents(url, new AbortController().signal)) break
-  await vi.waitFor(() => expect(listeners).toBe(0))
+  await eventually(() => expect(listeners).toBe(0))
   await stop()
 })
 

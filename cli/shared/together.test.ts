@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { answerEach, answersIn, Together } from './together.ts'
 
@@ -35,7 +36,7 @@ it('nothing waits long for a reply to others', async () => {
   const { sent, together } = collecting()
   void together.add('silent')
   const answer = together.add('next')
-  await expect.poll(() => sent.length).toBe(2)
+  await eventually(() => expect(sent.length).toBe(2))
   sent[1]!.answer()
   expect(await answer).toBe('next!')
 })

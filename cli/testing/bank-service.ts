@@ -1,9 +1,9 @@
 // A bank that serves over HTTP, with scripted validators and parties that call it, for tests. Checks every answer
 // against its schema.
 
-import { vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
+import { until } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
@@ -72,7 +72,7 @@ export class ServedBank {
     const base = await server.listen({ port: 0, host: '127.0.0.1' })
     const auditor = await identify(net, 'auditor', 'auditor', keyOf('auditor'))
     admit(net, auditor.certificate)
-    await vi.waitUntil(() => home.members.ofCertificate(auditor.certificate.facts.fingerprint))
+    await until(() => home.members.ofCertificate(auditor.certificate.facts.fingerprint), 1_000)
     const served = new ServedBank({ net, bank, base, checks, operator, auditor }, async () => {
       await server.close()
       await bank.close()

@@ -3,6 +3,7 @@ import * as fs from 'node:fs/promises'
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, expect, it, vi } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { signStatement } from '../../proto/statements.ts'
@@ -40,7 +41,7 @@ async function setUp(timing = {}, money = 3) {
 
 async function endFirstAuditor(): Promise<void> {
   endMember(world.net, 'auditor')
-  await vi.waitFor(() => expect(world.bank.home.members.hasEnded('auditor', 'auditor')).toBe(true))
+  await eventually(() => expect(world.bank.home.members.hasEnded('auditor', 'auditor')).toBe(true))
 }
 
 /** Has an auditor send its queues, and returns the ledger's verdicts on the user's tokens in its first block. */
@@ -123,7 +124,7 @@ it('after a restore, frees no tokens of a payment whose auditor has ended, but g
   await backUp(between, `${file}.later`, undefined)
   await between.close()
   const restored = await restore(`${file}.later`)
-  await vi.waitFor(async () => expect((await restored.recover()).problem).toBeUndefined(), { timeout: 10_000 })
+  await eventually(async () => expect((await restored.recover()).problem).toBeUndefined(), 10_000)
   expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 0, open: 0, totals: { lost: 3 } })
   expect(await restored.history(1)).toMatchObject([{ kind: 'return', refunded: 0 }])
 })

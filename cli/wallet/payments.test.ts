@@ -6,6 +6,7 @@ import * as path from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { copyStore, type LevelDatabase } from '../../node/storage/level-database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { sodium } from '../../proto/sodium.ts'
@@ -118,13 +119,13 @@ describe('a payment at the real auditor', () => {
     })
     world.net.ledger.isHolding = true
     const paying = wallet.pay(newspaper('kiosk', 2n))
-    await vi.waitFor(() => expect(kiosk.till.status()).toMatchObject({ waiting: 1 }))
+    await eventually(() => expect(kiosk.till.status()).toMatchObject({ waiting: 1 }))
     expect(wallet.balance()).toMatchObject({ tokens: 5, pledged: 2 })
     world.net.ledger.release()
     expect((await paying).entry).toMatchObject({ state: 'delivered', authorization: { statement: { block: 1 } } })
     const account = toHex(kiosk.till.home.key.publicKey)
     // 5 tokens settled, a fifth withheld
-    await vi.waitFor(() => expect(world.bank.account(account).balance).toBe(4n), { timeout: 10_000 })
+    await eventually(() => expect(world.bank.account(account).balance).toBe(4n), 10_000)
   })
 
   it('costs no more calls, signatures, checks and synced writes than it has to', async () => {
@@ -230,21 +231,16 @@ describe('a payment at the real auditor', () => {
     // the vendor accepts it, but has no address of the auditor
     const { entry } = await wallet.pay({ ...newspaper('kiosk', 3n), deadlineMs: 600 })
     expect(entry.state).toBe('open')
-    await vi.waitFor(
-      async () => {
-        const { outcomes } = await wallet.recover()
-        expect(outcomes[0]?.entry).toMatchObject({
-          state: 'declined',
-          authorization: { statement: { answer: 'not_queued' } },
-        })
-      },
-      { timeout: 10_000 },
-    )
+    await eventually(async () => {
+      const { outcomes } = await wallet.recover()
+      expect(outcomes[0]?.entry).toMatchObject({
+        state: 'declined',
+        authorization: { statement: { answer: 'not_queued' } },
+      })
+    }, 10_000)
     expect((await wallet.pay(newspaper('cafe', 3n))).entry.state).toBe('delivered')
     fs.copyFileSync(wallet.home.servicesFile, kiosk.till.home.servicesFile)
-    await vi.waitFor(async () => expect(await kiosk.till.sales()).toMatchObject([{ state: 'refused' }]), {
-      timeout: 10_000,
-    })
+    await eventually(async () => expect(await kiosk.till.sales()).toMatchObject([{ state: 'refused' }]), 10_000)
   })
 })
 
@@ -268,13 +264,10 @@ describe('killed anywhere', () => {
       await dying.stop()
       await world.till(name, {}, kept(till))
       const wallet = await world.wallet(user, 0, {}, kept(purse))
-      await vi.waitFor(
-        async () => {
-          await wallet.recover()
-          expect(wallet.book.openEntries, where).toEqual([])
-        },
-        { timeout: 10_000 },
-      )
+      await eventually(async () => {
+        await wallet.recover()
+        expect(wallet.book.openEntries, where).toEqual([])
+      }, 10_000)
       if (tokensOf(wallet) === 3) expect((await wallet.pay(newspaper(name, 3n))).entry.state, where).toBe('delivered')
       expect(wallet.balance(), where).toMatchObject({ tokens: 0, pledged: 0, totals: { received: 3, spent: 3 } })
     }
@@ -439,7 +432,7 @@ describe('a wallet whose folder is an old copy', () => {
     fs.cpSync(copy, dir, { recursive: true })
     const old = await world.openWallet(dir)
     await expect(old.pay(newspaper('kiosk', 2n))).rejects.toMatchObject({ code: 'store_behind', hint: /recover/ })
-    await vi.waitFor(async () => expect((await old.recover()).problem).toBeUndefined(), { timeout: 10_000 })
+    await eventually(async () => expect((await old.recover()).problem).toBeUndefined(), 10_000)
     expect((await old.pay(newspaper('kiosk', 2n))).entry.state).toBe('delivered')
     expect(old.balance()).toMatchObject({ tokens: 9 })
     expect(await auditor.accusations.all()).toEqual([])
@@ -479,7 +472,7 @@ describe('a restored wallet', () => {
     const folder = path.join(world.net.dir, 'users', 'alice-2')
     await restoreWallet(file, folder, world.net.dir, undefined)
     const restored = await world.openWallet(folder)
-    await vi.waitFor(async () => expect((await restored.recover()).problem).toBeUndefined(), { timeout: 10_000 })
+    await eventually(async () => expect((await restored.recover()).problem).toBeUndefined(), 10_000)
     expect(restored.balance()).toMatchObject({ tokens: 4, unchecked: 2, totals: { lost: 4 } })
     expect((await restored.pay(newspaper('kiosk', 4n))).entry.state).toBe('delivered')
   })

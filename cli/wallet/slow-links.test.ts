@@ -1,5 +1,6 @@
 // A wallet that has much to catch up on asks for it in parts that a slow link can carry in time.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { until } from '../../node/testing/waiting.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { revoke } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
@@ -36,7 +37,7 @@ it('gets revocations in small pages', async () => {
   const revoked = Array.from({ length: 70 }, (_, at) => at.toString(16).padStart(64, 'f'))
   const wallet = await world.wallet('alice', 1)
   revoke(world.net, ...revoked)
-  await vi.waitUntil(() => world.bank.book.head('revocation').number === revoked.length, 10_000)
+  await until(() => world.bank.book.head('revocation').number === revoked.length, 10_000)
   expect(world.bank.book.after('revocation', 0)!.records).toHaveLength(64)
   await wallet.withdraw(1)
   expect(revoked.filter(fingerprint => !wallet.home.members.isDead(fingerprint))).toEqual([])

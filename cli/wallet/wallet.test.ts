@@ -3,6 +3,7 @@ import * as path from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { certificateToPem, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -56,14 +57,11 @@ const counts = (wallet: Wallet): unknown[] => {
 
 /** Recovers until the only open payment reaches this state. */
 const recoverTo = (wallet: Wallet, state: PaymentState): Promise<Outcome> =>
-  vi.waitFor(
-    async () => {
-      const { outcomes } = await wallet.recover()
-      expect(outcomes[0]?.entry).toMatchObject({ state })
-      return outcomes[0]!
-    },
-    { timeout: 10_000 },
-  )
+  eventually(async () => {
+    const { outcomes } = await wallet.recover()
+    expect(outcomes[0]?.entry).toMatchObject({ state })
+    return outcomes[0]!
+  }, 10_000)
 
 it('a wallet that names another bank leaves the tokens of the former one alone (U8)', async () => {
   const { world } = await setUp()
@@ -97,7 +95,7 @@ it('a wallet takes the receipt for a payment whose auditor has ended since', asy
   const { entry } = await before.pay(newspaper())
   expect([entry.state, (await till.saleStatus(entry.digest, true)).answer]).toEqual(['open', 'delivered'])
   endMember(world.net, 'auditor')
-  await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
+  await eventually(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
   const { outcomes } = await (await world.wallet('alice')).recover()
   expect(outcomes).toMatchObject([{ entry: { state: 'delivered' }, problem: undefined }])
 })
@@ -117,7 +115,7 @@ it('a wallet gives back what is unused of a payment whose auditor has ended (U4)
     signature: signPayload(paymentDigest(before.home.network, given), userKey('alice')),
   })
   endMember(world.net, 'auditor')
-  await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
+  await eventually(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
   const wallet = await world.wallet('alice')
   await wallet.recover()
   expect(world.moneyOf(wallet)).toBe(3n)
@@ -134,7 +132,7 @@ it('a wallet keeps a claim if the bank has paid for all of a payment whose audit
   await world.bank.openAccount(auditor.identity.certificate)
   await world.bank.redeem([decideBlock(world.net.ledger, userKey('alice'), [entry.payment])], 'operator')
   endMember(world.net, 'auditor')
-  await vi.waitFor(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
+  await eventually(() => expect(world.bank.home.members.named('auditor', 'auditor').hasEnded).toBe(true))
   const wallet = await world.wallet('alice')
   expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'claim' } }])
   expect(counts(wallet)).toEqual([0, 0, 2])
@@ -472,7 +470,7 @@ describe('a payment that nobody answers', () => {
     await wallet.withdraw(2)
     auditor.script = () => 'pending'
     const paying = wallet.pay(newspaper())
-    const [digest] = await vi.waitFor(() => {
+    const [digest] = await eventually(() => {
       expect(auditor.authorizations.size).toBe(1)
       return [...auditor.authorizations.keys()]
     })
@@ -778,9 +776,10 @@ describe('a restored wallet', () => {
     expect((await restored.recover()).problem).toMatchObject({ code: 'too_early' })
     const { base } = serviceNamed(restored.home.servicesFile, 'auditor', 'auditor')
     world.address('auditor', 'http://127.0.0.1:1')
-    await vi.waitFor(async () => expect((await restored.recover()).problem).toMatchObject({ code: 'unreachable' }), {
-      timeout: 15_000,
-    })
+    await eventually(
+      async () => expect((await restored.recover()).problem).toMatchObject({ code: 'unreachable' }),
+      15_000,
+    )
     expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 6 })
     world.address('auditor', base)
     expect((await restored.recover()).problem).toBeUndefined()
@@ -823,7 +822,7 @@ describe('a restored wallet', () => {
     await wallet.withdraw(1)
     const restore = await backedUp(world, wallet)
     endMember(world.net, 'auditor')
-    await vi.waitUntil(() => world.bank.home.members.hasEnded('auditor', 'auditor'))
+    await until(() => world.bank.home.members.hasEnded('auditor', 'auditor'), 1_000)
     const { problem } = await (await restore()).recover()
     expect(problem?.hint).toContain('mupib user return --unchecked')
   })
@@ -846,7 +845,7 @@ describe('a restored wallet', () => {
     await recoverTo(restored, 'declined')
     expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 4, pledged: 0 })
     auditor.tokenState = () => 'unknown'
-    await vi.waitFor(async () => expect((await restored.recover()).problem).toBeUndefined(), { timeout: 15_000 })
+    await eventually(async () => expect((await restored.recover()).problem).toBeUndefined(), 15_000)
     expect(restored.balance()).toMatchObject({ tokens: 4, unchecked: 0 })
   })
 })

@@ -15,7 +15,7 @@ import { type ClientFrame, type ClientMessage, encodeClientFrame, type RecordAns
 import { createHost } from '../p2p/host.ts'
 import { createSessionServer } from '../p2p/sessions.ts'
 import { createTestNetwork, type Script, seedOfName, type TestNetwork, type TestValidator } from '../testing/client.ts'
-import { until } from '../testing/p2p.ts'
+import { eventually, until } from '../testing/waiting.ts'
 import { connectLedger, networkTagOf } from './client.ts'
 import { highestConfirmed } from './questions.ts'
 import { clientSettings } from './settings.ts'
@@ -91,7 +91,7 @@ describe('submit', () => {
     expect(answer.digest).toBe(record.digest)
     expect(answer.verdict).toMatchObject({ kind: 'publication', number: 1, refusal: undefined })
     expect(answer.height).toBe(1)
-    await vi.waitFor(() => expect([0, 1, 2, 3].map(at => submitsOf(net, at).length)).toEqual([1, 1, 1, 1]))
+    await eventually(() => expect([0, 1, 2, 3].map(at => submitsOf(net, at).length)).toEqual([1, 1, 1, 1]))
     const submits = [0, 1, 2, 3].flatMap(at => submitsOf(net, at))
     expect(submits.every(frame => frame.type === 'submit' && frame.sentToAll)).toBe(true)
     expect(submits.filter(frame => frame.type === 'submit' && frame.answer)).toHaveLength(2)
@@ -233,7 +233,7 @@ describe('submit', () => {
     const { net, client } = await setUp()
     net.ledger.isHolding = true
     const answered = client.submit(publication(net))
-    await vi.waitFor(() => expect(submitsOf(net, 3)).toHaveLength(1))
+    await eventually(() => expect(submitsOf(net, 3)).toHaveLength(1))
     for (const validator of net.validators) await validator.stop()
     net.ledger.isHolding = false
     for (const validator of net.validators.slice(1)) await validator.start()
@@ -244,12 +244,12 @@ describe('submit', () => {
     const { net, client } = await setUp()
     net.ledger.isHolding = true
     const answered = client.submit(publication(net))
-    await vi.waitFor(() => expect([0, 1, 2, 3].flatMap(at => submitsOf(net, at))).toHaveLength(4))
+    await eventually(() => expect([0, 1, 2, 3].flatMap(at => submitsOf(net, at))).toHaveLength(4))
     const asked = net.validators.findIndex((_, at) =>
       submitsOf(net, at).some(frame => 'answer' in frame && frame.answer),
     )
     await net.validators[asked]!.stop()
-    await vi.waitFor(() => expect([0, 1, 2, 3].flatMap(at => submitsOf(net, at))).toHaveLength(5))
+    await eventually(() => expect([0, 1, 2, 3].flatMap(at => submitsOf(net, at))).toHaveLength(5))
     net.ledger.release()
     expect((await answered).height).toBe(1)
   })
@@ -411,7 +411,7 @@ describe('recordBytes', () => {
     const record = publication(net)
     net.ledger.take(record.bytes)
     expect(await client.recordBytes(record.digest)).toEqual(record.bytes)
-    await vi.waitFor(() => expect(fetchesOf(net).sort()).toEqual([0, 0, 1, 1]))
+    await eventually(() => expect(fetchesOf(net).sort()).toEqual([0, 0, 1, 1]))
   })
 
   it('are taken from an honest validator, whatever others send in their place', async () => {
@@ -447,7 +447,7 @@ describe('recordBytes', () => {
     expect(fetchesOf(net)).toEqual([1, 1, 1, 1])
     const other = await connect(net)
     const answered = other.recordBytes(record.digest)
-    await vi.waitFor(() => expect(fetchesOf(net)).toContain(2))
+    await eventually(() => expect(fetchesOf(net)).toContain(2))
     for (const validator of net.validators.slice(1)) await validator.stop()
     expect(await answered).toEqual(record.bytes)
   })
@@ -738,7 +738,7 @@ describe('connections', () => {
     const { net, client } = await setUp()
     expect(client.connections().map(({ connected }) => connected)).toEqual([true, true, true, true])
     await net.validators[3]!.stop()
-    await vi.waitFor(() => expect(client.connections()[3]!.connected).toBe(false))
+    await eventually(() => expect(client.connections()[3]!.connected).toBe(false))
     const { genesis, peersFile } = net
     await expect(connectLedger({ genesis, peersFile, seed: seedOfName('validator-0') })).rejects.toMatchObject({
       code: 'wrong_role',

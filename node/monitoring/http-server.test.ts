@@ -3,8 +3,9 @@ import * as http from 'node:http'
 import * as net from 'node:net'
 import Fastify, { type FastifyInstance } from 'fastify'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { stopAfter, until } from '../testing/p2p.ts'
+import { stopAfter } from '../testing/p2p.ts'
 import { startScript } from '../testing/scripts.ts'
+import { until } from '../testing/waiting.ts'
 import { boundConnections, isLoopback, listenAt } from './http-server.ts'
 
 it('closes the oldest connection for one too many, but none that is protected', async () => {

@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
-import { stopAfter, until } from '../testing/p2p.ts'
+import { stopAfter } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import { type NodeEvent, type NodeReader, startHttp } from './http.ts'
 
 const listeners = new Set<(event: NodeEvent) => void>()

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { until } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import { boundConnections } from './http-server.ts'
 
 async function refusing(): Promise<number> {

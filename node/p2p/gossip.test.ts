@@ -7,10 +7,10 @@ import {
   peerIdOf,
   stopAfter,
   type TestHost,
-  until,
   validators,
   workFor,
 } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import { withResolvers } from '../with-resolvers.ts'
 import { createGossip, type Gossip } from './gossip.ts'
 import type { PeerRole } from './host.ts'

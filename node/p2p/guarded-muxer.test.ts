@@ -2,7 +2,8 @@
 import type { Socket } from 'node:net'
 import type { MessageStream } from '@libp2p/interface'
 import { describe, expect, it, vi } from 'vitest'
-import { startHost, until } from '../testing/p2p.ts'
+import { startHost } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 

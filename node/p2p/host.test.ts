@@ -1,8 +1,9 @@
 import { connect } from 'node:net'
 import { describe, expect, it } from 'vitest'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
-import { createTestHost, peerIdOf, seedOf, stopAfter, until, validators } from '../testing/p2p.ts'
+import { createTestHost, peerIdOf, seedOf, stopAfter, validators } from '../testing/p2p.ts'
 import { runScript } from '../testing/scripts.ts'
+import { until } from '../testing/waiting.ts'
 import { createHost, peerIdFromPublicKey, publicKeyFromPeerId } from './host.ts'
 import { createRedialer } from './redial.ts'
 

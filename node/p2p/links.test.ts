@@ -10,10 +10,10 @@ import {
   seedOf,
   stopAfter,
   type TestHost,
-  until,
   validators,
   workFor,
 } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import { encodeFrames } from './frames.ts'
 import type { Host, PeerRole } from './host.ts'
 import { createLinks, type Links, type LinksOptions } from './links.ts'

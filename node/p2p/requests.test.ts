@@ -8,9 +8,9 @@ import {
   peerIdOf,
   stopAfter,
   type TestHost,
-  until,
   validators,
 } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import { FramedStream } from './framed-stream.ts'
 import type { Host, PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'

@@ -1,6 +1,7 @@
 import type { Stream } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { admit, createTestHost, numbered, numberOf, peerIdOf, stopAfter, type TestHost, until } from '../testing/p2p.ts'
+import { admit, createTestHost, numbered, numberOf, peerIdOf, stopAfter, type TestHost } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import type { PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { createSessionServer, openSession, type Session, type SessionHandlers, type SessionServer } from './sessions.ts'

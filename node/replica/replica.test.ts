@@ -12,7 +12,7 @@ import {
 } from '../../proto/records.ts'
 import { certify, digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
 import { TestLedger } from '../testing/ledger.ts'
-import { until } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import { withResolvers } from '../with-resolvers.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
 

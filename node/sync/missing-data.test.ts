@@ -15,7 +15,8 @@ import { certify, digestOfName, keyOf, testGenesis } from '../../proto/testing/f
 import type { FetchResponse } from '../../proto/wire/codec.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
 import { SignatureVerifier } from '../replica/signatures.ts'
-import { until, workFor } from '../testing/p2p.ts'
+import { workFor } from '../testing/p2p.ts'
+import { until } from '../testing/waiting.ts'
 import { Fetcher } from './fetcher.ts'
 import { MissingData, type MissingDataPorts } from './missing-data.ts'
 

@@ -22,7 +22,7 @@ import type { LedgerClient } from '../client/types.ts'
 import type { NodeEvent } from '../monitoring/http.ts'
 import { createHost, type Host, type PeerRole } from '../p2p/host.ts'
 import { type RunningValidator, startValidator } from '../validator.ts'
-import { until } from './p2p.ts'
+import { until } from './waiting.ts'
 
 const seedOf = (name: string): Uint8Array => bytesOfHex(sha256Hex(Buffer.from(name)))
 export const keyOf = (name: string): SigningKey => signingKeyFromSeed(seedOf(name))

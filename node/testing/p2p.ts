@@ -1,6 +1,6 @@
 // Hosts on loopback for the network's tests: keys from numbers, admission by a table that a test may change.
 
-import { onTestFinished, vi } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import {
   createHost,
@@ -65,16 +65,6 @@ export function admit(roles: Record<number, PeerRole>): Map<string, PeerRole> {
 
 export function validators(count: number): Map<string, PeerRole> {
   return new Map(Array.from({ length: count }, (_, index) => [peerIdOf(index + 1), 'validator']))
-}
-
-/** Waits until a condition holds. */
-export async function until(condition: () => boolean, timeout = 20_000): Promise<void> {
-  await vi.waitFor(
-    () => {
-      if (!condition()) throw new Error(`never true: ${condition.toString()}`)
-    },
-    { timeout, interval: 5 },
-  )
 }
 
 /** Keeps the thread to itself for this many milliseconds. */

@@ -34,7 +34,7 @@ import { type ClientSession, openSession } from '../p2p/sessions.ts'
 import { topics } from '../sync/announcements.ts'
 import type { RunningValidator } from '../validator.ts'
 import { keyOf, type TestNetwork } from './network.ts'
-import { until } from './p2p.ts'
+import { until } from './waiting.ts'
 
 /** A client's end of a raw session with one validator. It sends what a test makes up, and stores what arrives. */
 export class RawClient {

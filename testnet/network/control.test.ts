@@ -5,8 +5,9 @@ import * as fs from 'node:fs'
 import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { writeRunFile } from '../../cli/shared/run-file.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { killActor, killUnder, pauseActor, stopActor, stopNetwork } from './control.ts'
 import { type Actor, networkFiles } from './folders.ts'
 import { processesOf } from './process-table.ts'
@@ -108,7 +109,7 @@ test.skipIf(process.platform !== 'linux')('a process that was killed has let go 
   // takes a while to give back, and until then files and sockets stay open
   const memory = 'globalThis.held = Array.from({ length: 8 }, () => Buffer.alloc(64 << 20, 1))'
   await bystander(actor.command, `${listen};${memory}`)
-  await vi.waitFor(() => expect(fs.existsSync(portFile)).toBe(true))
+  await eventually(() => expect(fs.existsSync(portFile)).toBe(true))
   await killActor(actor)
   const server = net.createServer().listen(Number(fs.readFileSync(portFile, 'utf8')), '127.0.0.1')
   await once(server, 'listening')

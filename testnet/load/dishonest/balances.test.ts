@@ -11,6 +11,7 @@ import { CertificateChecks, type Identity } from '../../../cli/shared/identity.t
 import { serviceNamed } from '../../../cli/shared/services.ts'
 import { openVendorHome } from '../../../cli/vendor/home.ts'
 import { openWalletHome } from '../../../cli/wallet/home.ts'
+import { eventually } from '../../../node/testing/waiting.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { manifestSchema } from '../../experiments/manifest.ts'
 import { addChannelParties } from '../../experiments/real/channel-load.ts'
@@ -174,7 +175,8 @@ class Parties {
 }
 
 /** Waits for what takes real channels their time, looking often. */
-const eventually = <T>(look: () => T) => expect.poll(look, { timeout: failureLimitMs, interval: 100 })
+const comesTo = <T>(look: () => T | Promise<T>, expected: T): Promise<void> =>
+  eventually(async () => expect(await look()).toEqual(expected), failureLimitMs, 100)
 
 async function expectFair(parties: Parties, before: Balances): Promise<void> {
   const { name, outcome, load } = parties.pair
@@ -198,7 +200,7 @@ async function expectFair(parties: Parties, before: Balances): Promise<void> {
   expect(parties.refusals(), name).toEqual(expect.arrayContaining([...refused]))
   const client = 100 - (proved ? misconducts[proved].severity : 0)
   // evidence comes by itself, after the money
-  await eventually(() => parties.reputations()).toEqual({ client, vendor: 100 })
+  await comesTo(() => parties.reputations(), { client, vendor: 100 })
 }
 
 test(
@@ -228,8 +230,8 @@ test(
         all.push(...parties)
         await Promise.all(grown.clients.map(client => startProcess(client, failureLimitMs, signal)))
       }
-      await eventually(() => all.filter(parties => !parties.isOver()).map(({ pair }) => pair.name)).toEqual([])
-      await eventually(escrow).toBe(0n)
+      await comesTo(() => all.filter(parties => !parties.isOver()).map(({ pair }) => pair.name), [])
+      await comesTo(escrow, 0n)
       for (const [at, parties] of all.entries()) await expectFair(parties, before[at]!)
     } finally {
       await stop()
