@@ -1,9 +1,12 @@
 // The commands as people run them, each a process: a network brought up, replayed on, broken and reaped; bad input told in one line.
 import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import * as fs from 'node:fs'
+import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { readRunFile } from '../cli/shared/run-file.ts'
 import { eventually } from '../node/testing/waiting.ts'
 import { type ReplaySummary, summaryText } from './load/replay/summary.ts'
 import { dayModel, generateTrace } from './load/trace/model.ts'
@@ -31,6 +34,12 @@ afterAll(async () => {
 }, failureLimitMs)
 
 const mupib = (...args: string[]) => within(`mupib ${args.join(' ')}`, runProgram(args))
+
+/** Runs a command that has to succeed. */
+async function succeed(...args: string[]): Promise<void> {
+  const { exitCode, errors } = await mupib(...args)
+  expect(exitCode, errors).toBe(0)
+}
 
 const errorOf = (errors: string): { code: string; message: string; hint?: string } =>
   (JSON.parse(errors.trim().split('\n').at(-1)!) as { error: { code: string; message: string; hint?: string } }).error
@@ -74,7 +83,7 @@ test('commands on a network that is not there say so', async () => {
   const { exitCode, errors } = await mupib('--dir', path.join(home, 'none'), 'testnet', 'kill', 'v1')
   expect(exitCode).toBe(1)
   expect(errorOf(errors)).toMatchObject({ code: 'not_found', hint: expect.stringMatching(/testnet up/) })
-  expect(await mupib('--dir', path.join(home, 'none'), 'testnet', 'down')).toMatchObject({ exitCode: 0 })
+  await succeed('--dir', path.join(home, 'none'), 'testnet', 'down')
 })
 
 test(
@@ -87,7 +96,7 @@ test(
     const proofs = path.join(home, 'proofs')
     const run = await mupib('--dir', dir, 'testnet', 'run', trace, '--proofs', proofs)
     expect(run.errors).toMatch(/checking one proof/)
-    expect(run.exitCode).toBe(0)
+    expect(run.exitCode, run.errors).toBe(0)
     const summary = JSON.parse(run.output) as ReplaySummary
     const { delivered, rejected } = summary
     expect(summaryText({ ...summary, rejectedBy: { blocked: 2 } })).toMatch(/\ndeclined +2\n +2 × blocked\n/)
@@ -102,14 +111,14 @@ test(
     expect(checked).toMatchObject({ exitCode: 0, errors: '' })
     expect(summary.users.find(({ user }) => user === 'user-05')?.gamma).toBeGreaterThan(0)
 
-    expect((await mupib('--dir', dir, 'testnet', 'kill', 'bank')).exitCode).toBe(0)
+    await succeed('--dir', dir, 'testnet', 'kill', 'bank')
     const status = JSON.parse((await mupib('--dir', dir, 'testnet', 'status')).output) as {
       validators: { name: string; state: string }[]
       bank: { state: string }
     }
     expect(status.validators[0]).toMatchObject({ name: 'v1', state: 'voting' })
     expect(status.bank.state).toBe('dead')
-    expect((await mupib('--dir', dir, 'testnet', 'restart', 'bank')).exitCode).toBe(0)
+    await succeed('--dir', dir, 'testnet', 'restart', 'bank')
 
     const report = JSON.parse((await mupib('--dir', dir, 'testnet', 'report')).output) as {
       page: string
@@ -121,6 +130,7 @@ test(
     const second = await mupib('--dir', dir, 'testnet', 'up')
     expect(errorOf(second.errors).code).toBe('already_running')
 
+    const validatorPort = Number(new URL(readRunFile(openNetwork(dir).validators[0]!.runFile)!.http).port)
     expect(runner.exitCode).toBe(null)
     const ended = exitOf(runner)
     runner.kill('SIGKILL')
@@ -128,9 +138,13 @@ test(
     // the runner's own processes end with it, and what other commands started for its network is stopped by the next one
     const startedByOthers = ['bank', ...openNetwork(dir).vendors.slice(defaultVendors)].length
     await eventually(() => expect(processesUnder(dir)).toHaveLength(startedByOthers), failureLimitMs)
-    expect((await mupib('--dir', dir, 'testnet', 'up', '--detach')).exitCode).toBe(0)
+    // another program may get one of its ports meanwhile
+    const other = net.createServer().listen(validatorPort, '127.0.0.1')
+    onTestFinished(() => void other.close())
+    await once(other, 'listening').catch(() => {})
+    await succeed('--dir', dir, 'testnet', 'up', '--detach')
     fs.rmSync(dir, { recursive: true })
-    expect((await mupib('--dir', dir, 'testnet', 'down')).exitCode).toBe(0)
+    await succeed('--dir', dir, 'testnet', 'down')
     expect(processesUnder(dir)).toEqual([])
   },
   3 * failureLimitMs,

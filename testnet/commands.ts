@@ -94,6 +94,7 @@ function addUpAndDown(testnet: Command): void {
     .addHelpText(
       'after',
       '\nA network that exists keeps what it was made with: options that differ from that are refused.\n' +
+        'It keeps its ports too, unless one is taken or --base-port is given.\n' +
         '\nExamples:\n  mupib testnet up\n  mupib testnet up --validators 7 --detach --dir /tmp/seven\n  mupib testnet up --no-relay',
     )
     .does(async (output, options: UpOptions & { detach?: boolean }) => {

@@ -4,11 +4,12 @@ import * as fs from 'node:fs'
 import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { createNetwork, localTiming, validatorNames } from './create.ts'
-import { openNetwork, withVendor } from './folders.ts'
+import { editConfig, openNetwork, peersFileBehindRelay, withVendor, writeJson } from './folders.ts'
 import { upNetwork } from './network.ts'
+import { renewPorts } from './ports.ts'
 
 let home: string
 
@@ -116,6 +117,24 @@ describe('upNetwork', () => {
     ]
     for (const other of others) await expect(upNetwork(dir, other, starting)).rejects.toMatchObject({ code: 'usage' })
     await expect(upNetwork(dir, { ...has, trustModel: 'neutral' }, starting)).rejects.toThrow(/^starting/)
+  })
+
+  test('gives up all its ports and addresses if one is taken, since a copy of it may listen there', async () => {
+    const taken = net.createServer()
+    await new Promise<void>(resolve => taken.listen(0, '127.0.0.1', resolve))
+    onTestFinished(() => void taken.close())
+    const { port } = taken.address() as net.AddressInfo
+    const network = await createNetwork(home, { validators: ['v1', 'v2'], relay: true })
+    const books = [network.peersFile, path.join(home, peersFileBehindRelay('v1')), network.servicesFile]
+    for (const file of books) writeJson(file, { bank: 'old', foreign: 'kept' })
+    editConfig(network.bank.configFile, () => ({ http: { host: '127.0.0.1', port } }))
+    editConfig(network.validators[0]!.configFile, () => ({ listen: [`/ip4/127.0.0.1/tcp/${port}`] }))
+    await expect(upNetwork(home, { basePort: port }, () => {})).rejects.toMatchObject({ code: 'port_taken' })
+    await renewPorts(network, undefined, () => {})
+    const read = (file: string): unknown => JSON.parse(fs.readFileSync(file, 'utf8'))
+    expect(books.map(read)).toEqual([{}, {}, { foreign: 'kept' }])
+    expect(read(network.bank.configFile)).toMatchObject({ http: { port: 0 } })
+    expect(read(network.validators[0]!.configFile)).toMatchObject({ listen: ['/ip4/127.0.0.1/tcp/0'] })
   })
 
   test('takes away only what it brought if it cannot make the network', async () => {

@@ -20,12 +20,12 @@ import {
   portsFileOf,
   writeJson,
 } from './folders.ts'
-import { checkPorts, type Ports, readLinkPorts } from './ports.ts'
+import { readLinkPorts, renewPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 import { killStrays } from './strays.ts'
 
-/** How to bring a network up. One that was made before keeps what it has; other parties, auditors' settings and ports are refused. */
+/** How to bring a network up. One that was made before keeps what it has; other parties and auditors' settings are refused. */
 export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'banks' | 'auditors' | 'vendors'> {
   /** How many validators. */
   readonly validators?: number
@@ -130,7 +130,7 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
     throw new MupibError('already_running', `running already: ${running.map(actor => actor.name).join(', ')}`, {
       hint: `"mupib testnet status --dir ${dir}" shows them, "mupib testnet down --dir ${dir}" stops them`,
     })
-  await checkPorts(configuredPorts(network))
+  await renewPorts(network, options.basePort, progress)
   progress(`starting the network of ${network.validators.length} validators again that was made in ${network.dir}`)
   return network
 }
@@ -156,7 +156,6 @@ function checkSameOptions(network: NetworkFiles, options: UpOptions): void {
     compare('--withholding', options.withholding, withholding)
   }
   if (options.relay === false && network.relay) refuse('was made with a relay', '--no-relay')
-  if (options.basePort !== undefined) refuse('has its ports already', '--base-port')
 }
 
 interface ConfigFile {
@@ -167,18 +166,6 @@ interface ConfigFile {
 }
 
 const readConfigFile = (actor: Actor): ConfigFile => readJson(actor.configFile, 'bad_config') as ConfigFile
-
-const portOf = (multiaddr: string | undefined): number => Number(/\/tcp\/(\d+)/.exec(multiaddr ?? '')?.[1] ?? 0)
-
-function configuredPorts(network: NetworkFiles): ReadonlyMap<string, Ports> {
-  return new Map(
-    network.actors.map(actor => {
-      const { listen, http } = readConfigFile(actor)
-      const links = actor.kind === 'relay' ? { links: readLinkPorts(portsFileOf(actor)) } : {}
-      return [actor.name, { node: portOf(listen?.[0]), http: http.port, ...links }]
-    }),
-  )
-}
 
 /** Keeps the ports that a process was given, so that a restart has them again. */
 function keepPorts(actor: Actor, run: RunInfo): void {

@@ -1,8 +1,9 @@
 // Ports of a local network: chosen by the system unless a base port is given, which is checked before anything starts.
 import * as net from 'node:net'
+import * as path from 'node:path'
 import { readJson, statOf } from '../../cli/shared/files.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { NetworkFiles } from './folders.ts'
+import { type Actor, editConfig, type NetworkFiles, peersFileBehindRelay, portsFileOf, writeJson } from './folders.ts'
 import type { LinkPorts } from './relay/relay.ts'
 
 /** Ports of one process: for other nodes (validators only), for HTTP, and for links (the relay only). 0 lets the system choose. */
@@ -66,4 +67,54 @@ export async function checkPorts(ports: ReadonlyMap<string, Ports>): Promise<voi
       }
     }
   }
+}
+
+interface Listening {
+  readonly listen?: readonly string[]
+  readonly http: { readonly host: string; readonly port: number }
+}
+
+const tcpPort = /(?<=\/tcp\/)\d+/
+
+function portsOf(actor: Actor): Ports {
+  const { listen, http } = readJson(actor.configFile, 'bad_config') as Listening
+  const links = actor.kind === 'relay' ? { links: readLinkPorts(portsFileOf(actor)) } : {}
+  return { node: Number(listen?.[0]?.match(tcpPort)?.[0] ?? 0), http: http.port, ...links }
+}
+
+function writePorts(network: NetworkFiles, ports: ReadonlyMap<string, Ports>): void {
+  // A copy of this network may be what listens at the old addresses. Its processes have the same keys.
+  const behindRelay = network.relay ? network.validators.map(({ name }) => peersFileBehindRelay(name)) : []
+  for (const file of [network.peersFile, ...behindRelay]) writeJson(path.resolve(network.dir, file), {})
+  const services = Object.entries(readJson(network.servicesFile, 'bad_config') as object)
+  writeJson(network.servicesFile, Object.fromEntries(services.filter(([name]) => !ports.has(name))))
+  for (const actor of network.actors) {
+    const { node, http: port, links } = ports.get(actor.name)!
+    editConfig<Listening>(actor.configFile, ({ listen, http }) => ({
+      http: { ...http, port },
+      ...(listen && { listen: listen.map(address => address.replace(tcpPort, String(node))) }),
+    }))
+    if (links) writeJson(portsFileOf(actor), links)
+  }
+}
+
+/**
+ * Gives a stopped network other ports if a base port is given, or if one of its own is taken: the system hands them to
+ * other programs while it is down. Throws `port_taken` (only with a base port) and `permission`.
+ */
+export async function renewPorts(
+  network: NetworkFiles,
+  basePort: number | undefined,
+  progress: (line: string) => void,
+): Promise<void> {
+  if (basePort === undefined)
+    try {
+      return await checkPorts(new Map(network.actors.map(actor => [actor.name, portsOf(actor)])))
+    } catch (error) {
+      if (!(error instanceof MupibError) || error.code !== 'port_taken') throw error
+      progress(`${error.message}: the system chooses new ports`)
+    }
+  const ports = portsFrom(network, basePort)
+  await checkPorts(ports)
+  writePorts(network, ports)
 }
