@@ -20,7 +20,7 @@ import { TimeShares } from './time-shares.ts'
 
 interface Node extends TestHost {
   gossip: Gossip
-  received: { topic: string; from: string; bytes: Uint8Array }[]
+  received: { topic: string; from: string; bytes: Uint8Array; at: number }[]
 }
 
 /** Where gossipsub keeps what it has heard. */
@@ -40,7 +40,7 @@ async function createNode(
   const gossip = await createGossip({
     host,
     topics: ['publications', 'blocks'],
-    onMessage: (topic, from, bytes) => received.push({ topic, from, bytes }),
+    onMessage: (topic, from, bytes) => received.push({ topic, from, bytes, at: Date.now() }),
     ...(skipBytes === undefined ? {} : { skipBytes }),
   })
   stopAfter(() => gossip.stop())
@@ -111,17 +111,17 @@ describe('gossip', () => {
       return late.received.length > 0
     })
     for (const node of nodes) node.received.length = 0
+    const forgottenAt = Date.now() + networkLimits.gossipSeenMs
     for (let number = 0; number < 2_000; number += 1) {
       first!.gossip.publish('publications', numbered(number, 1_000))
       if (number % 100 === 99) await new Promise(resolve => setImmediate(resolve))
     }
-    const heard = (node: Node): number =>
-      new Set(node.received.filter(({ topic }) => topic === 'publications').map(({ bytes }) => numberOf(bytes))).size
-    await until(() => nodes.slice(1).every(node => heard(node) >= 1_000))
-    // some may be lost, since nothing depends on them, but none may come twice
-    for (const node of nodes.slice(1)) {
-      expect(node.received.filter(({ topic }) => topic === 'publications')).toHaveLength(heard(node))
-    }
+    const heard = ({ received }: Node, before = Number.POSITIVE_INFINITY): number[] =>
+      received.filter(({ topic, at }) => topic === 'publications' && at < before).map(({ bytes }) => numberOf(bytes))
+    await until(() => nodes.slice(1).every(node => new Set(heard(node)).size >= 1_000))
+    // some may be lost, since nothing depends on them, but none may come twice while it is remembered
+    for (const numbers of nodes.slice(1).map(node => heard(node, forgottenAt)))
+      expect(numbers).toHaveLength(new Set(numbers).size)
   }, 60_000)
 
   it('delivers what the validator of the topic accepts, and rejects cost the sender', async () => {
