@@ -162,22 +162,6 @@ describe('a channel', () => {
     expect(balances(party)).toEqual([100n, 0n])
   })
 
-  it('is refused while its client has 256 that are not paid out, at whichever vendors', async () => {
-    const first = await agree({ unit: 1n, paymentsMax: 1 })
-    const client = first.client
-    await bank.deposit(first.user, createAmount(200n), 'for many channels')
-    const vendors = [first.vendor, (await agree()).vendor]
-    const another = (at: number) => agree({ unit: 1n, paymentsMax: 1 }, { client, vendor: vendors[at % 2]! })
-    const open = await Promise.all(Array.from({ length: 256 }, (_, at) => another(at)))
-    await Promise.all(open.map(party => bank.openChannel(party)))
-    await expect(bank.openChannel(first)).rejects.toMatchObject({ code: 'too_many' })
-    await reopen()
-    await expect(bank.openChannel(first)).rejects.toMatchObject({ code: 'too_many' })
-    await Promise.all(open.map(party => bank.channels.close(party.channel, party.joint(0))))
-    await bank.openChannel(first)
-    await bank.channels.close(first.channel, first.joint(0))
-  })
-
   it('is a fault of the books if its escrow is not what it is due', async () => {
     const party = await agree()
     await bank.openChannel(party)
@@ -244,6 +228,9 @@ describe('a channel', () => {
   })
 
   it('takes a claim again that the ledger refused as too early (C14)', async () => {
+    // the window ends when the test says so
+    vi.useFakeTimers({ toFake: ['Date'] })
+    onTestFinished(() => void vi.useRealTimers())
     const party = await agree({ windowMs: 1_000 })
     await bank.openChannel(party)
     await bank.channels.close(party.channel, party.byClient(1))
@@ -309,9 +296,12 @@ describe('a channel', () => {
   async function unsettled(end: () => Promise<unknown>) {
     const party = await agree({ windowMs: 1_000 })
     await bank.openChannel(party)
-    await bank.channels.close(party.channel, party.byClient(2))
+    // the spy has to be there before the window begins
+    const claim = { channel: party.channel, content: party.byClient(2) }
+    const closing = bank.channels.submit(claim)
     const submit = vi.spyOn(ChannelBook.prototype, 'submit').mockImplementation(end as never)
     onTestFinished(() => submit.mockRestore())
+    await closing
     await eventually(() => expect(logged).toContainEqual(expect.objectContaining({ kind: 'channel_unsettled' })), 5_000)
     return { party, submit }
   }
@@ -592,6 +582,24 @@ describe('a claim that is too late', () => {
       await expect(bank.channels.close(party.channel, party.byVendor(4))).rejects.toMatchObject({ code: 'too_late' })
     expect(submit).toHaveBeenCalledOnce()
     submit.mockRestore()
+  })
+})
+
+// near the end, because its channels stay open
+describe('a client with 256 channels that are not paid out', () => {
+  it('opens no other, at whichever vendor, until one of them is', async () => {
+    const small = { unit: 1n, paymentsMax: 1, openBy: Date.now() + 3_600_000 }
+    const first = await agree(small)
+    await bank.deposit(first.user, createAmount(200n), 'for many channels')
+    const vendors = [first.vendor, (await agree()).vendor]
+    const another = (at: number) => agree(small, { client: first.client, vendor: vendors[at % 2]! })
+    const open = await Promise.all(Array.from({ length: 256 }, (_, at) => another(at)))
+    await Promise.all(open.map(party => bank.openChannel(party)))
+    await expect(bank.openChannel(first)).rejects.toMatchObject({ code: 'too_many' })
+    await reopen()
+    await expect(bank.openChannel(first)).rejects.toMatchObject({ code: 'too_many' })
+    await bank.channels.close(open[0]!.channel, open[0]!.joint(0))
+    await bank.openChannel(first)
   })
 })
 
