@@ -239,7 +239,7 @@ describe('a validator', () => {
       verify(join(folder, 'no-proof.json')),
       verify(join(folder, 'none.json')),
     ])
-    expect(good.exitCode).toBe(0)
+    expect(good.exitCode, good.errors).toBe(0)
     expect(JSON.parse(good.output)).toMatchObject({ holds: true, validators: ['v1'], record: { kind: 'membership' } })
     expect(failure(tampered)).toMatchObject({ exitCode: 1, code: 'bad_proof', lines: 1 })
     expect(failure(otherGenesis)).toMatchObject({ exitCode: 1, code: 'bad_proof', lines: 1 })
@@ -268,7 +268,7 @@ describe('a validator', () => {
       mupib('node', 'status', ...dirOf()),
       mupib('authority', 'end', 'bank', '--timeout', '1', '--quiet', ...dirOf()),
     ])
-    expect(check.exitCode).toBe(0)
+    expect(check.exitCode, check.errors).toBe(0)
     expect(JSON.parse(check.output)).toMatchObject({ holds: true, records: 4, pending: 0 })
     expect(failure(status)).toMatchObject({ exitCode: 3, code: 'unreachable', lines: 1 })
     expect([all.exitCode, JSON.parse(all.output)]).toEqual([3, [{ name: 'v1', state: 'dead' }]])

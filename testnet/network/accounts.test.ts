@@ -10,8 +10,10 @@ import { upNetwork } from './network.ts'
 test('an auditor with a new key keeps its account, and can reconcile it', { timeout: failureLimitMs }, () =>
   inScratch('accounts', async folder => {
     const { files, stop } = await upNetwork(join(folder, 'net'), { validators: 1, vendors: ['kiosk'] }, () => {})
-    const mupib = async (...args: string[]) =>
-      expect(await runProgram([...args, '--dir', files.dir])).toMatchObject({ exitCode: 0 })
+    const mupib = async (...args: string[]) => {
+      const { exitCode, errors } = await runProgram([...args, '--dir', files.dir])
+      expect(exitCode, errors).toBe(0)
+    }
     try {
       const out = join(folder, 'new')
       await mupib('authority', 'revoke', 'auditor', '--reason', 'stolen')
@@ -25,7 +27,7 @@ test('an auditor with a new key keeps its account, and can reconcile it', { time
       await mupib('testnet', 'run', trace)
       // from its own folder, it asks the bank over HTTP
       const reconciled = await runProgram(['auditor', 'books', '--reconcile', '--dir', files.auditor.folder])
-      expect(reconciled).toMatchObject({ exitCode: 0 })
+      expect(reconciled, reconciled.output + reconciled.errors).toMatchObject({ exitCode: 0 })
     } finally {
       await stop()
     }

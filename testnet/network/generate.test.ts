@@ -57,7 +57,7 @@ describe('generateNetwork', () => {
         '--out',
         `${home}/${name}`,
       ])
-      expect(created).toMatchObject({ exitCode: 0 })
+      expect(created, created.errors).toMatchObject({ exitCode: 0 })
     }
     const files = Object.keys(hosts).map(name => path.join(home, name, 'member.json'))
     await generateNetwork(files.map(readMember), path.join(home, 'net'))

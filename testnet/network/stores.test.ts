@@ -57,7 +57,7 @@ async function expectRejoin(name: string, load: Load): Promise<void> {
   await load.more(8, 'verdicts while it follows')
   await stopActor(actor)
   const rejoin = await network.mupib('node', 'rejoin', '--config', actor.configFile, '--yes')
-  expect(rejoin).toMatchObject({ exitCode: 0 })
+  expect(rejoin, rejoin.errors).toMatchObject({ exitCode: 0 })
   await network.restart(name)
   await load.more(8, 'verdicts while it rejoins')
   await network.status(name, 'it votes again', status => status.state === 'voting')
