@@ -1,6 +1,6 @@
 // Remembers which requests a service has refused. Their senders have given them up, so whoever recorded one must not get
 // it accepted after all, for example once there is enough money.
-import { LRUCache } from 'lru-cache'
+import { createLru } from '../../node/lru.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { ReceivedRequest } from './signed-http.ts'
 
@@ -16,7 +16,7 @@ interface OfCaller {
 
 export class Refusals {
   /** By the caller's certificate. */
-  readonly #callers = new LRUCache<Digest, OfCaller>({ maxSize: callersMax, sizeCalculation: () => 1 })
+  readonly #callers = createLru<Digest, OfCaller>(callersMax)
 
   add(request: ReceivedRequest): void {
     if (this.mayHold(request)) return

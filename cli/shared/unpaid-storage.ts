@@ -1,7 +1,8 @@
 // Limits what a user can make a service store for nothing. Refused payments are kept, because the answer to each must
 // stay the same, and even a blocked user can sign new ones all day.
-import { LRUCache } from 'lru-cache'
+
 import type { LooseToken } from '../../node/ledger/form.ts'
+import { createLru } from '../../node/lru.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 const dayMs = 86_400_000
@@ -24,11 +25,7 @@ function msOf(tokens: Tokens): number {
 
 export class UnpaidStorage {
   /** When each user's bytes will have been paid off, by the monotonic clock. */
-  readonly #dueAt = new LRUCache<string, number>({
-    // with `max`, the memory for all of them would be set aside at each start
-    maxSize: 100_000,
-    sizeCalculation: () => 1,
-  })
+  readonly #dueAt = createLru<string, number>(100_000)
 
   /** Counts a payment that was stored and has brought nothing. */
   count(user: string, tokens: Tokens): void {

@@ -1,7 +1,7 @@
 // Keeps each peer to a share of this thread's time. A peer can send any number of valid messages that cost more here
 // than there, so counting its mistakes is not enough.
 import { setTimeout as pause } from 'node:timers/promises'
-import { LRUCache } from 'lru-cache'
+import { createLru } from '../lru.ts'
 import { networkLimits } from './limits.ts'
 
 /** What a frame can cost, with room for a slow machine: a signature takes 66 bytes, and 0.1 ms to check. */
@@ -10,11 +10,7 @@ const msPerByteMost = 1 / 200
 /** The generic cell rate algorithm (ITU-T I.371), in milliseconds of work. */
 export class TimeShares {
   /** When each peer's work so far would be done at its share, by the monotonic clock. */
-  readonly #dueAt = new LRUCache<string, number>({
-    // with `max`, each instance would set memory aside for all of them
-    maxSize: networkLimits.penaltyPeers,
-    sizeCalculation: () => 1,
-  })
+  readonly #dueAt = createLru<string, number>(networkLimits.penaltyPeers)
   readonly #share: number
   readonly #burstMs: number
 

@@ -1,5 +1,5 @@
 // Verifies each signature of a validator once. A certificate mostly repeats votes that came before it.
-import { LRUCache } from 'lru-cache'
+
 import { toLatin1 } from '../../proto/bytes.ts'
 import {
   type Proposal,
@@ -11,6 +11,7 @@ import {
   voteOf,
 } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { createLru } from '../lru.ts'
 
 const signaturesRemembered = 16_384
 
@@ -21,7 +22,7 @@ const nameOf = ({ kind, view, signer, digest, outcome, signature }: Vote): strin
 export class SignatureVerifier {
   readonly #network: Digest
   readonly #keys: readonly Uint8Array[]
-  readonly #verified = new LRUCache<string, true>({ max: signaturesRemembered })
+  readonly #verified = createLru<string, true>(signaturesRemembered)
 
   constructor(network: Digest, keys: readonly Uint8Array[]) {
     this.#network = network

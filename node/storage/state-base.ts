@@ -4,6 +4,7 @@
 import { LRUCache } from 'lru-cache'
 import { toLatin1 } from '../../proto/bytes.ts'
 import { assert } from '../../proto/errors.ts'
+import { createLru } from '../lru.ts'
 import type { Database, WriteOp } from './database.ts'
 import { CorruptionError } from './errors.ts'
 import { statePageKey, stateRowKey } from './keys.ts'
@@ -70,8 +71,8 @@ export class StateBase {
     this.#database = database
     this.#isLasting = options.isLasting ?? (() => false)
     this.#root = toLatin1(root)
-    this.#innerPages = new LRUCache({ max: options.innerPagesCached ?? storeLimits.innerPagesCached })
-    this.#buckets = new LRUCache({ max: options.bucketPagesCached ?? storeLimits.bucketPagesCached })
+    this.#innerPages = createLru(options.innerPagesCached ?? storeLimits.innerPagesCached)
+    this.#buckets = createLru(options.bucketPagesCached ?? storeLimits.bucketPagesCached)
     this.#rows = new LRUCache({
       maxSize: options.rowBytesCached ?? storeLimits.rowBytesCached,
       sizeCalculation: ({ key, row }) => key.length + row.length + rowOverheadBytes,

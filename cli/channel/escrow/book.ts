@@ -2,9 +2,9 @@
 // tell them about their channels. The owner of the book decides what follows for its money. Rules BE2 to BE4 are in
 // rules.ts.
 
-import { LRUCache } from 'lru-cache'
 import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../../node/client/types.ts'
 import { claimRefusal, proofRefusal } from '../../../node/ledger/channels.ts'
+import { createLru } from '../../../node/lru.ts'
 import type { WriteOp } from '../../../node/storage/database.ts'
 import { stoppedError, type Turn } from '../../../node/turn.ts'
 import { withResolvers } from '../../../node/with-resolvers.ts'
@@ -88,7 +88,7 @@ export class ChannelBook {
   readonly #closing = new AbortController()
   readonly #waiting = new Map<Digest, Set<() => void>>()
   /** Channels and forms of claims for which the ledger has said that it is too late, which it then stays. */
-  readonly #late = new LRUCache<string, 'too_late'>({ max: 4_096 })
+  readonly #late = createLru<string, 'too_late'>(4_096)
   #reaching: { readonly height: number; readonly resolve: () => void }[] = []
   /** Height up to which everything is on disk. */
   #height: number
