@@ -24,7 +24,7 @@ export default defineConfig({
     execArgv: ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64'],
     // No file leaves anything behind in its process: what is loaded, libp2p and all, is loaded once for a worker and not for each of some 150 files.
     isolate: false,
-    setupFiles: ['node/testing/leftovers.ts'],
+    setupFiles: ['node/testing/leftovers.ts', 'node/testing/equal-bytes.ts'],
     // A simulated build is one large file, and finished.
     server: { deps: { external: [/\/\.build\//] } },
     // Each of hundreds of processes would read these certificates as it starts, and no test uses TLS.

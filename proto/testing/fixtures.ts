@@ -50,6 +50,15 @@ export const start = Date.UTC(2026, 0, 1)
  * every run.
  */
 export async function genesisContent(validators = 4, moreAuditors: readonly string[] = []): Promise<GenesisContent> {
+  const name = [validators, ...moreAuditors].join()
+  if (!contents.has(name)) contents.set(name, await createContent(validators, moreAuditors))
+  return structuredClone(contents.get(name)!)
+}
+
+/** Hundreds of tests ask for the same, and each certificate takes milliseconds. */
+const contents = new Map<string, GenesisContent>()
+
+async function createContent(validators: number, moreAuditors: readonly string[]): Promise<GenesisContent> {
   const validity = { notBefore: start, notAfter: start + 3650 * day }
   const authority = keyOf('authority')
   const root = await createRootCertificate({ name: 'authority', key: authority, ...validity, serialNumber: '41' })
