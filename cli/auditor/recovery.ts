@@ -6,7 +6,6 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { TokenBlock } from '../../proto/records.ts'
 import { type SignedStatement, storeLost, type Transfer } from '../../proto/statements.ts'
-import { verifyPayload } from '../../proto/token.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { lostRecord } from '../shared/decided-records.ts'
@@ -17,7 +16,7 @@ import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
-import type { Settling } from './settling.ts'
+import { countedIn, type Settling } from './settling.ts'
 import type { AuditorStore, KeptOpenPayment, LostBlock } from './store.ts'
 
 interface RulingParts {
@@ -123,16 +122,15 @@ export async function recoverBlock(
       hint: 'if its key was stolen: revoke it, admit a new one, and recover with that',
     })
   const { answer, transactions, height, verdict, time } = decided
+  const counted = new Set(countedIn(home, record, transactions))
   // payments in this block must not go into another one, even if the copy still has them in a queue
-  const payloads = new Set(transactions.map(({ payload }) => payload))
+  const payloads = new Set([...counted].map(({ payload }) => payload))
   const known = (await store.openPayments(user)).filter(payment => payloads.has(payment.digest))
   const terms = mayBeThiefs ? (store.user(user)?.terms ?? home.own.terms) : (record.terms ?? store.user(user)?.terms)
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
-  const isSigned = transactions.map(({ payload, signature }) => verifyPayload(payload, record.user, signature))
   const answerTo = (transaction: TransactionVerdict, at: number): AuthorizationParts => {
     // A thief's block shows no approval: nobody is paid for more than the user has given up.
     const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
-    if (isUnpromised && !isSigned[at]) return { answer: 'declined', reason: 'block_invalid', block: number }
     if (isUnpromised && !transaction.tokens.every(({ bank }) => isAccepted(home, bank)))
       return { answer: 'declined', reason: storeLost, block: number }
     // The verdict decided the pending payment. The others had been approved, whatever happened to their tokens.
@@ -143,14 +141,19 @@ export async function recoverBlock(
     return { answer: 'approved', block: number }
   }
   const ruled = transactions.flatMap((transaction, at) =>
-    ruleOn(context, parts, paid, { transaction, known, answer: { ...answerTo(transaction, at), notBefore: time } }),
+    counted.has(transaction)
+      ? ruleOn(context, parts, paid, { transaction, known, answer: { ...answerTo(transaction, at), notBefore: time } })
+      : [],
   )
   // no bank pays for a block with an unsigned payment
-  const unsigned = transactions.filter((_, at) => !isSigned[at])
+  const unsigned = transactions.filter(transaction => !counted.has(transaction))
   const isRedeemable = unsignedPayment(unsigned, record.user) === undefined
   const changes = [
     ...ruled,
-    parts.settling.book({ user, number, record: digest, height, transactions }, { isRedeemable, mayBeThiefs }),
+    parts.settling.book(
+      { user, number, record: digest, height, transactions: [...counted] },
+      { isRedeemable, mayBeThiefs },
+    ),
   ]
   return {
     operations: [
@@ -162,7 +165,7 @@ export async function recoverBlock(
       ...record.transactions.flatMap(({ time: signedAt }, at) => {
         const { payload, signature } = transactions[at]!
         // a wallet that is shown a made-up payment as its newest pays no more
-        if (!isSigned[at]) return []
+        if (!counted.has(transactions[at]!)) return []
         return store.payments.putMark(record.user, { digest: payload, time: signedAt, signature })
       }),
       ...known.map(({ sequence }) => store.dropOpenPayment(user, sequence)),

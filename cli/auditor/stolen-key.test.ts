@@ -61,7 +61,7 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   const answers: string[] = []
   for (const payment of [forged, stripped, genuine])
     answers.push(said(await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)))
-  expect(answers).toEqual(['declined store_lost', 'declined block_invalid', 'approved'])
+  expect(answers).toEqual(['declined store_lost', 'declined store_lost', 'approved'])
   await auditor.outbox.settled()
   expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(2n)
   expect(auditor.outbox.openRedemptions()).toEqual([])
@@ -102,6 +102,24 @@ it('blames no bank for tokens that the thief has made up, and reconciles after a
   expect(auditor.banks.of('bank').atRisk).toBe(0n)
   const { unchecked } = await othersBooks({ dir: auditor.home.dir } as Output, await auditBooks(auditor))
   expect(unchecked).toEqual([])
+})
+
+it('is paid for a queued payment that the thief has put into a block without its signature', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(2)
+  const { payment } = await world.buy(robbed, user, user.tokens)
+  await robbed.close()
+  decideBlock(world.net.ledger, user.identity.key, [{ ...payment, signature: new Uint8Array(64) }])
+
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
+  world.onClose(() => auditor.close())
+  await auditor.flush()
+  const { checks, redemptions } = await auditBooks(auditor)
+  expect(redemptions).toMatchObject([{ amount: '2', state: 'redeemed' }])
+  expect(checks.filter(({ holds }) => !holds)).toEqual([])
 })
 
 it('pays nobody for the thief’s block with tokens of a bank that it does not accept', async () => {
