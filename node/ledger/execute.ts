@@ -273,6 +273,8 @@ class Execution {
       case 'channelOpen':
       case 'channelClose':
         return this.#applyChannel(record, digest, sequence)
+      default:
+        record satisfies never
     }
     this.#accept(record, digest, sequence, 0)
     this.#answers.push(answerOf(record, digest, undefined, undefined))

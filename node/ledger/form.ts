@@ -63,6 +63,8 @@ function checkKind(record: LedgerRecord): void {
     case 'revocation':
     case 'channelClose':
       break
+    default:
+      record satisfies never
   }
 }
 
