@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { readGenesis, readIdentity } from '../../node/config.ts'
-import { bytesEqual } from '../../proto/bytes.ts'
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
@@ -184,6 +184,20 @@ export function openActorHome<T>(
     return readOwn(config, party)
   })
   return { ...service, dir, role, peersFile }
+}
+
+/** Throws `certificate_dead` if a party's own certificate has expired. Others would only hang up, or be blamed for it. */
+export function checkUnexpired({ certificate: { name, role, facts } }: Pick<PartyHome, 'certificate'>): void {
+  if (Date.now() <= facts.notAfter) return
+  const issue = `mupib authority issue ${name} --role ${role} --public-key ${toHex(facts.publicKey)} --out FOLDER`
+  const hint =
+    role === 'user'
+      ? `${issue}, then mupib user renew FOLDER/certificate.pem`
+      : role === 'vendor'
+        ? `${issue}, then put FOLDER/certificate.pem into its folder`
+        : `while validators run: mupib authority renew ${name} --out ITS-FOLDER/certificate.pem`
+  const date = new Date(facts.notAfter).toISOString()
+  throw new MupibError('certificate_dead', `the certificate of ${name} expired at ${date}`, { hint })
 }
 
 /** Reads a certificate file. Throws `bad_certificate`, `permission`. */

@@ -4,7 +4,7 @@
 import Fastify, { type FastifyInstance } from 'fastify'
 import { createLog, type Log } from '../../node/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { ServiceHome } from './actor-home.ts'
+import { checkUnexpired, type ServiceHome } from './actor-home.ts'
 import { blocksAfterLoss } from './member-follower.ts'
 import type { Output } from './output.ts'
 import type { PartyLog } from './party-log.ts'
@@ -25,6 +25,7 @@ export async function serveParty(
   open: (log: PartyLog) => Promise<OpenParty>,
 ): Promise<void> {
   await checkPort(home)
+  checkUnexpired(home)
   const log = createLog('info', home.name)
   const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind))
   logBugs(party.server, log)
