@@ -177,7 +177,7 @@ const outcomeTable = (rows: readonly Record<string, unknown>[]): string =>
 function addReturn(user: Command): void {
   chosen(user.command('return').description('give free tokens back to the bank, which refunds them'))
     .option('--count <n>', 'how many; those first that run out first', wholeNumber(1))
-    .option('--all', 'all of them')
+    .option('--all', 'all of them; expired ones bring money only if an outage of the ledger has extended their time')
     .option(
       '--unchecked',
       'those that the auditor does not clear after a restore; any that you did spend count as spent twice',
@@ -244,7 +244,11 @@ function addReading(user: Command): void {
             ['returning', balance.returning],
             ['unchecked', balance.unchecked],
             ['too old to pay', balance.payByPassed],
-            ['expired', balance.expired],
+            [
+              'expired',
+              balance.expired &&
+                `${balance.expired} (after an outage, "mupib user return --all" may still bring money)`,
+            ],
             ['of other banks', balance.ofOtherBanks || undefined],
             ['open entries', balance.open],
             ['account', account?.balance],

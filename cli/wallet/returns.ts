@@ -44,9 +44,10 @@ export async function beginReturns(
   const tokens = among.filter(({ group }) => group.expiry > now)
   if (count !== undefined && tokens.length < count)
     throw new MupibError('insufficient_tokens', `${count} tokens to give back, and ${tokens.length} are free`)
-  const entries = partsOf(tokens.sort(byAge).slice(0, count)).map(part =>
-    signReturn(home, book.nextNumber(), part, now),
-  )
+  // only the ledger knows by how much outages have extended an expiry (E7)
+  const overdue = count === undefined ? among.filter(({ group }) => group.expiry <= now) : []
+  const parts = [...partsOf(tokens.sort(byAge).slice(0, count)), ...partsOf(overdue)]
+  const entries = parts.map(part => signReturn(home, book.nextNumber(), part, now))
   if (entries.length === 0) return []
   // all at once: between two writes, a payment could take tokens of a later part
   await book.note(

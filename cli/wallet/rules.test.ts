@@ -178,6 +178,9 @@ describe('choosing tokens (U2)', () => {
     expect(() => chooseTokens(unchecked, value, value, 0)).toThrow(
       expect.objectContaining({ code: 'insufficient_tokens', hint: expect.stringContaining('recover') }),
     )
+    expect(() => chooseTokens(held, value, value, Number.MAX_SAFE_INTEGER)).toThrow(
+      expect.objectContaining({ hint: expect.stringContaining('6 tokens are too old to pay: mupib user return') }),
+    )
   })
 })
 

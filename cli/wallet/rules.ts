@@ -195,12 +195,13 @@ export function chooseTokens(
     )
   const count = Number(wanted)
   const held = { free: 0, unchecked: 0, pledged: 0, returning: 0 }
-  let fit = 0
+  let [fit, old] = [0, 0]
   // the oldest that fit, in order: a wallet has many more, mostly in order already
   const chosen: OwnToken[] = []
   for (const token of tokens) {
     const { state, group } = token
     held[state.kind] += 1
+    if (state.kind === 'free' && group.payBy <= deadline) old += 1
     if (state.kind !== 'free' || group.payBy <= deadline || group.value !== value) continue
     fit += 1
     let at = chosen.length
@@ -209,7 +210,7 @@ export function chooseTokens(
     chosen.splice(at, 0, token)
     if (chosen.length > count) chosen.pop()
   }
-  if (fit < count) throw shortOf(count, fit, held)
+  if (fit < count) throw shortOf(count, fit, { ...held, old })
   if (new Set(chosen.map(({ group }) => group)).size > limits.blockGroups)
     throw new MupibError(
       'too_many',
@@ -224,14 +225,16 @@ export function chooseTokens(
 function shortOf(
   count: number,
   fit: number,
-  { unchecked, pledged }: { readonly unchecked: number; readonly pledged: number },
+  { unchecked, pledged, old }: { readonly unchecked: number; readonly pledged: number; readonly old: number },
 ): MupibError {
   const hint =
     unchecked > 0
       ? `${unchecked} tokens of the restored wallet are not checked yet: mupib user recover`
       : pledged > 0
         ? `${pledged} tokens are in open payments: mupib user recover`
-        : 'mupib user withdraw gets more'
+        : old > 0
+          ? `${old} tokens are too old to pay: mupib user return --all gets their money back until they expire`
+          : 'mupib user withdraw gets more'
   return new MupibError('insufficient_tokens', `${count} tokens are needed and ${fit} are free`, {
     hint,
     unchecked,

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
@@ -149,11 +149,37 @@ describe('withdrawing', () => {
   it('keeps no order that it has not sent', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)
-    const expired = vi.spyOn(Date, 'now').mockReturnValue(world.bank.home.certificate.facts.notAfter + 1)
-    await expect(wallet.withdraw(4).finally(() => expired.mockRestore())).rejects.toMatchObject({
-      code: 'certificate_dead',
+    vi.spyOn(wallet.home.members, 'current').mockImplementation(() => {
+      throw new MupibError('certificate_dead', 'of the bank')
     })
+    await expect(wallet.withdraw(4)).rejects.toThrow('of the bank')
     expect(wallet.book.openEntries).toEqual([])
+  })
+
+  it('begins nothing with a certificate that has expired, and says whose it is', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(4)
+    const expired = vi.spyOn(Date, 'now').mockReturnValue(wallet.home.certificate.facts.notAfter + 1)
+    onTestFinished(() => expired.mockRestore())
+    for (const begin of [
+      () => wallet.withdraw(4),
+      () => wallet.pay(newspaper('kiosk', 1n)),
+      () => wallet.returnTokens(),
+    ])
+      await expect(begin()).rejects.toThrow('the certificate of alice expired')
+    expect(wallet.book.openEntries).toEqual([])
+  })
+
+  it('gets the money of tokens whose expiry an outage has extended, when it gives back all (E7)', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(4)
+    const now = wallet.book.tokensIn('free')[0]!.group.expiry + 1
+    world.net.ledger.standStill(now - Date.now())
+    vi.useFakeTimers({ toFake: ['Date'], now, shouldAdvanceTime: true })
+    onTestFinished(() => void vi.useRealTimers())
+    expect(await wallet.returnTokens()).toMatchObject([{ entry: { refunded: 4 } }])
   })
 
   it('pays from the account, checks what comes, and drops an order that the bank refuses', async () => {

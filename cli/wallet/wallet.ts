@@ -7,7 +7,7 @@ import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { PartyHome } from '../shared/actor-home.ts'
+import { checkUnexpired, type PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CallLimits } from '../shared/http.ts'
 import { MemberNews } from '../shared/member-news.ts'
@@ -94,6 +94,7 @@ export class Wallet {
    * that was sent stays open for `recover`.
    */
   async withdraw(count: number): Promise<Withdrawal> {
+    checkUnexpired(this.home)
     const entry = await this.#orders.begin(count)
     const outcome = await this.#once(entry, () => this.#orders.take(entry, true))
     if (outcome.problem) throw outcome.problem
@@ -114,6 +115,7 @@ export class Wallet {
    * `store_behind` if the wallet's store is an old copy.
    */
   async pay(purchase: Purchase): Promise<Outcome<PaymentEntry>> {
+    checkUnexpired(this.home)
     const [vendor] = await Promise.all([this.#parties.offer(purchase.vendor), this.#checkStore()])
     const entry = await this.#payments.begin(purchase, vendor)
     const outcome = await this.#once(entry, () => this.#payments.askVendor(entry, true))
@@ -203,6 +205,7 @@ export class Wallet {
    * `insufficient_tokens`, and `store_behind` if the wallet's store is an old copy.
    */
   async returnTokens(count?: number): Promise<readonly Outcome<ReturnEntry>[]> {
+    checkUnexpired(this.home)
     const before = this.restoration?.restoredAt
     await this.#checkStore().catch(error => {
       // Only the wallet's own finding counts: an auditor must not hold back its users' money, by silence or by an error.
@@ -266,6 +269,7 @@ export class Wallet {
       tokens: spendable.length,
       /** Too old for payments, but the bank takes them back until they expire. */
       payByPassed: free.filter(({ group }) => group.payBy <= now && group.expiry > now).length,
+      /** By this machine's clock. Outages of the ledger extend an expiry, so returning all tokens may still bring money. */
       expired: free.filter(({ group }) => group.expiry <= now).length,
       pledged: this.book.tokensIn('pledged').length,
       returning: this.book.tokensIn('returning').length,

@@ -85,6 +85,12 @@ export class TestLedger {
     this.#time = Math.max(this.#time, time)
   }
 
+  /** Decides an empty block as the first after an outage of this length (E7). */
+  standStill(ms: number): void {
+    this.#time += ms
+    this.#decide(undefined, ms)
+  }
+
   onDecided(listener: (digest: Digest) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
@@ -128,10 +134,10 @@ export class TestLedger {
     this.#decide()
   }
 
-  #decide(signed?: SignedRecord): void {
+  #decide(signed?: SignedRecord, gapMs = 1): void {
     const draft = new MapDraft(this.#draft)
     const height = this.#height + 1
-    const executed = executeBlock(draft, { height, time: this.#time }, this.#time - 1, signed ? [signed] : [])
+    const executed = executeBlock(draft, { height, time: this.#time }, this.#time - gapMs, signed ? [signed] : [])
     if ('invalid' in executed) throw new Error(`the test ledger cannot decide ${signed?.digest}: ${executed.invalid}`)
     const header = {
       network: this.network,
