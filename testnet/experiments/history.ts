@@ -246,6 +246,8 @@ export type Seen =
     }
   /** The authority has the ledger's answer to a revocation. */
   | { readonly type: 'revoked'; readonly party: string }
+  /** Somebody other than the auditor has signed this token block with its key. */
+  | { readonly type: 'stolen'; readonly record: string }
   /** At the end: what should have come to its end by then and did not. */
   | { readonly type: 'unfinished'; readonly what: string }
   /** The auditor's insurance book at the end, in minor units as decimal strings. */

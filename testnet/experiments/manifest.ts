@@ -61,6 +61,9 @@ export const floodsBy = {
   stranger: ['connections', 'identities', 'requests'],
 } as const
 
+/** A thief's block holds a payment before the auditor's does, an earlier one, one without its signature, or made-up tokens. */
+export const thiefTricks = ['ahead', 'again', 'unsigned', 'madeUp'] as const
+
 /** What is broken, by name; exactly one in each fault. */
 const actions = {
   // network
@@ -134,6 +137,14 @@ const actions = {
   }),
   /** The member is admitted with a new key, and started again with it. */
   admit: party(/^((bank|auditor)(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
+  /** A thief signs token blocks with an auditor's key. When the fault ends, the key is revoked and replaced. */
+  stealKey: z.strictObject({
+    member: z.string().regex(/^auditor(-2)?$/, 'auditor or auditor-2'),
+    tricks: z
+      .array(z.enum(thiefTricks))
+      .min(1)
+      .default([...thiefTricks]),
+  }),
   /** The party names the other bank, and its own one again when the fault ends. */
   changeBank: z.strictObject({
     party: z.string().regex(/^(users|auditor(-\d+)?|vendor-\d+|till)$/, 'users, an auditor, a vendor or the till'),

@@ -334,6 +334,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     remove: '{member: auditor-2}',
     renew: '{member: bank}',
     admit: '{member: auditor}',
+    stealKey: '{member: auditor, tricks: [again]}',
     join: '{member: auditor-2}',
     lostCalls: '{nodes: bank, rate: 0.1}',
     slowCalls: '{nodes: [auditor, vendor-1], by: 2s}',

@@ -23,6 +23,18 @@ export interface TheftRates {
   readonly blockSize: number
 }
 
+/** Signs a block of one payment that follows `last`. Only a user's first block names W0. */
+export function stolenBlock(
+  { heading, key }: Pick<GenesisClient, 'heading' | 'key'>,
+  payment: PresentedPayment,
+  last: { readonly number: number; readonly digest: Digest },
+  { w0, pending }: { readonly w0: number; readonly pending: boolean },
+): SignedRecord {
+  const terms = last.number === 0 ? ({ w0, model: 'neutral', rounding: 'floor' } as const) : undefined
+  const place = { number: last.number + 1, previous: last.digest, user: payment.holder }
+  return signRecord({ kind: 'tokenBlock', ...heading, ...place, ...layOutTokens([payment]), pending, terms }, key)
+}
+
 export class Thief {
   readonly #client: GenesisClient
   readonly #rates: TheftRates
@@ -56,30 +68,13 @@ export class Thief {
         if (signal.aborted || entry.kind !== 'payment' || entry.number <= seen) continue
         seen = entry.number
         if (this.#random.fraction() >= this.#rates.thefts) continue
-        const record = this.#sign(entry.payment, last)
+        const record = stolenBlock(this.#client, entry.payment, last, { w0: this.#rates.blockSize, pending: false })
         const answer = await ledger.submit(record).catch(unlessBug)
         if ('verdict' in answer && answer.verdict.refusal === undefined)
           last = { number: last.number + 1, digest: record.digest }
       }
       await pause(lookEveryMs, signal)
     }
-  }
-
-  /** The thief's next block of a user. */
-  #sign(payment: PresentedPayment, last: { readonly number: number; readonly digest: Digest }): SignedRecord {
-    const { heading, key } = this.#client
-    const terms =
-      last.number === 0 ? ({ w0: this.#rates.blockSize, model: 'neutral', rounding: 'floor' } as const) : undefined
-    const place = { number: last.number + 1, previous: last.digest, user: payment.holder }
-    const block = {
-      kind: 'tokenBlock',
-      ...heading,
-      ...place,
-      ...layOutTokens([payment]),
-      pending: false,
-      terms,
-    } as const
-    return signRecord(block, key)
   }
 
   /** Steals no more, and waits for the verdicts on what it has submitted. */

@@ -3,7 +3,7 @@ import { pauses } from '../../cli/vendor/retries.ts'
 import { type AdversaryName, adversaryNames } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
-import { changesCertificate, type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
+import { changesCertificate, type Fault, type Manifest, manifestSchema, thiefTricks } from '../experiments/manifest.ts'
 import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
 
 const asText = (ms: number): string => `${ms}ms`
@@ -82,6 +82,7 @@ export function drawExperiment(seed: number): Manifest {
   const twisted = twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
   // not one of the twists, because most schedules have no channels
   if (seed % 20 === 1) return withCrowd(new Random(seed).fork(87), twisted)
+  if (seed % 20 === 11) return withTheft(new Random(seed).fork(88), twisted)
   // unlike a till, a swindler does not show an auditor what its lost store had approved
   const isLoss = (fault: Fault): boolean =>
     fault.action === 'oldSnapshot' || (fault.action === 'wipe' && fault.nodes.includes('auditor'))
@@ -170,6 +171,31 @@ function withLosses(random: Random, manifest: Manifest): Manifest {
     // copies are made halfway through the warm-up
     phases: { ...phases, warmUp: random.pick([500, 2_000]), settle: deadline + 1_000 },
     faults: [...others, ...losses],
+  }
+}
+
+const isLossOf = (party: string, fault: Fault): boolean =>
+  (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
+
+/** A thief uses the auditor's key until it is replaced. */
+function withTheft(random: Random, manifest: Manifest): Manifest {
+  const { network, load, phases } = manifest
+  if (changesCertificate(manifest.faults, 'auditor') || isSlowRun(manifest)) return manifest
+  // tills cannot bring back to a lost store what a revoked key had signed
+  const others = manifest.faults.filter(fault => fault.action !== 'oldWallet' && !isLossOf('auditor', fault))
+  const when = {
+    at: random.below(phases.faults >> 1),
+    lasts: random.pick([400, 1_000, phases.faults]),
+    every: undefined,
+  }
+  const tricks = random.shuffle([...thiefTricks]).slice(random.below(thiefTricks.length))
+  const deadline = Math.min(load.deadline, 3_000)
+  return {
+    ...manifest,
+    network: { ...network, paymentTime: 3 * pauses.capMs },
+    load: { ...load, deadline },
+    phases: { ...phases, settle: deadline + 1_000 },
+    faults: [...others, { ...when, action: 'stealKey', member: 'auditor', tricks }],
   }
 }
 

@@ -108,7 +108,7 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
     // these need another network, and have a test below or in planted-bugs.test.ts
-    const elsewhere = ['join', 'remove', 'restoreWallets', 'changeBank', 'changeAuditor']
+    const elsewhere = ['join', 'remove', 'restoreWallets', 'changeBank', 'changeAuditor', 'stealKey']
     const notGiven = ['littleHeap', 'noDescriptors']
     expect([...given, ...elsewhere, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
   })
@@ -147,6 +147,22 @@ describe('every rule holds in spite of faults', () => {
       faults: [{ revoke: { member: 'bank' } }, { at: '500ms', for: '100ms', kill: { nodes: 'bank' } }],
     })
     expect(broken(seen)).toEqual([])
+  })
+
+  it('also when a thief uses the auditor’s key', async () => {
+    const seen = await run({
+      network: { validators: 1, paymentTime: '3s' },
+      load: { users: 2, vendors: 1, rate: 20, probes: 1, deadline: '1s' },
+      faults: [{ for: '600ms', stealKey: { member: 'auditor', tricks: ['unsigned', 'ahead'] } }],
+      phases: { warmUp: '300ms', faults: '900ms', settle: '2s' },
+    })
+    expect(broken(seen)).toEqual([])
+    const stolen = seen.history.flatMap(event => (event.type === 'stolen' ? [event.record] : []))
+    const taken = seen.history.filter(
+      event => event.type === 'record' && !event.refusal && stolen.includes(event.digest),
+    )
+    expect(taken.length).toBeGreaterThan(1)
+    expect(seen.history).toContainEqual(expect.objectContaining({ type: 'money' }))
   })
 
   it('also when users restore their wallets', async () => {

@@ -69,6 +69,7 @@ export async function finishStoreChecks(context: FaultContext): Promise<void> {
 
 /** Has a bank or an auditor take up what others hold of its lost store. Returns why it refuses, if it does. */
 async function recover({ field, progress }: FaultContext, name: string): Promise<string | undefined> {
+  if (field.robbed.has(name)) return 'its key is stolen'
   progress(`${name} has an old store: it recovers`)
   field.launchAs(name, { options: ['--recover'] })
   const refusal = await field.start(name)

@@ -13,6 +13,7 @@ import { encodeBlock } from '../../../proto/chain.ts'
 import { channelDigest } from '../../../proto/channel/terms.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import { decodeRecord, digestOfRecordBytes, type LedgerRecord } from '../../../proto/records.ts'
+import { verifyPayload } from '../../../proto/token.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict, type TrustStep, type Verdict } from '../../../proto/verdict.ts'
 import { answerDigest } from '../../load/probes.ts'
 import { thiefClient } from '../../load/thief.ts'
@@ -175,8 +176,11 @@ export function readChain(actor: Actor): Promise<StoredChain> {
         const verdicts = { '11': 0, '01': 0, '10': 0, '00': 0 }
         const used: string[] = []
         const unfounded: string[] = []
-        for (const leaf of answer.transactions)
-          for (const token of decodeTransactionVerdict(leaf).tokens) {
+        for (const { payload, signature, tokens } of answer.transactions.map(decodeTransactionVerdict)) {
+          // what its holder signed for another auditor, or not at all, counts for nothing
+          const counts =
+            record.kind === 'tokenBlock' && by.signer !== thiefClient && verifyPayload(payload, record.user, signature)
+          for (const token of tokens) {
             verdicts[token.verdict] += 1
             const serial = `${members.at(token.bank, 0).signer}-${token.publication}-${token.index}`
             if (token.verdict === '10' && (firstUses.get(serial) ?? '') !== token.firstUse?.record)
@@ -185,9 +189,9 @@ export function readChain(actor: Actor): Promise<StoredChain> {
             if (token.use !== 'consumed') continue
             firstUses.set(serial, digest)
             if (kind === 'return') returned.add(serial)
-            // what its holder signed for another auditor counts for nothing
-            if (kind === 'tokenBlock' && by.signer !== thiefClient) used.push(serial)
+            if (counts) used.push(serial)
           }
+        }
         for (const serial of used) consumed.add(serial)
         const seen = { digest, kind, ...by, number, height, refusal, verdicts, consumed: used, unfounded }
         records.push({ ...seen, ...detailsOf(record, user, verdicts['01']) })

@@ -3,7 +3,7 @@ import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt } from '../../expe
 import type { Checker } from '../../experiments/history.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { thiefClient } from '../../load/thief.ts'
-import { harmedIn, isAuditorHarmed } from './stores.ts'
+import { harmedIn, isAuditorHarmed, stolenIn } from './stores.ts'
 
 /** I6: what expired unspent is the bank's. */
 const expiredStay: Checker = run => {
@@ -43,7 +43,8 @@ const exposureBounded: Checker = run => {
   const statuses = new Map<string, { w0: number; blockSize: number }>()
   const known = new Map<string, number[]>()
   const harmed = harmedIn(run)
-  for (const { user = '', block, signer, number, refusal } of eventsOf(run, 'record')) {
+  const stolen = stolenIn(run)
+  for (const { user = '', block, signer, number, refusal, digest } of eventsOf(run, 'record')) {
     if (!block || refusal !== undefined) continue
     const { tokens, pending, gammaBefore, gammaAfter, w0 } = block
     const status = statuses.get(user) ?? { w0: w0 ?? 0, blockSize: w0 ?? 0 }
@@ -52,7 +53,7 @@ const exposureBounded: Checker = run => {
     const bound = (ofAuditor.at(-2) ?? status.w0) + (harmed.has(signer) ? status.w0 : 0)
     inquiry.checked += 1
     const delivered = tokens - pending
-    if (delivered > 0 && delivered >= bound && signer !== thiefClient && signer !== floodClient)
+    if (delivered > 0 && delivered >= bound && signer !== thiefClient && signer !== floodClient && !stolen.has(digest))
       inquiry.broken(
         `block ${number} of ${signer} for ${brief(user)} holds ${delivered} delivered tokens, W was ${bound}`,
       )
@@ -101,7 +102,10 @@ const honestNeverBlamed: Checker = run => {
       inquiry.broken(`payment ${brief(payment)} of ${user} is declined: ${reason}`)
   }
   // a stolen payment is evidence against the thief
-  const isRobbed = [...eventsOf(run, 'record')].some(({ signer }) => signer === thiefClient)
+  const stolen = stolenIn(run)
+  const isRobbed = [...eventsOf(run, 'record')].some(
+    ({ signer, digest }) => signer === thiefClient || stolen.has(digest),
+  )
   for (const { auditor, kind, payment, faults } of eventsOf(run, 'finding')) {
     // and tokens that expired in its queue are evidence against the auditor
     const isOwnFault = faults?.every(reason => reason === 'expired')

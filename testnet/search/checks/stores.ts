@@ -3,9 +3,9 @@ import { brief, counted, eventsOf, Inquiry } from '../../experiments/checkers/in
 import type { Checker, Run } from '../../experiments/history.ts'
 import { floodClient } from '../../load/flood-records.ts'
 
-const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'wipe']
+const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'wipe', 'stealKey']
 
-/** Returns the beginnings of faults that damaged or replaced stores. */
+/** Returns the beginnings of faults that damaged or replaced stores, or put the ledger ahead of them. */
 const harmsIn = (run: Run) =>
   [...eventsOf(run, 'fault')].filter(({ action, edge }) => harmsStores.includes(action) && edge === 'begins')
 
@@ -13,6 +13,10 @@ const harmsIn = (run: Run) =>
 export const harmedIn = (run: Run): ReadonlySet<string> => new Set(harmsIn(run).flatMap(({ nodes }) => nodes))
 
 export const isAuditorHarmed = (run: Run): boolean => [...harmedIn(run)].some(name => name.startsWith('auditor'))
+
+/** Returns the token blocks that a thief has signed with an auditor's key. */
+export const stolenIn = (run: Run): ReadonlySet<string> =>
+  new Set([...eventsOf(run, 'stolen')].map(({ record }) => record))
 
 /** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
 const numbersOnce: Checker = run => {

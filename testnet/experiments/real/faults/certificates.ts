@@ -6,11 +6,13 @@ import * as authority from '../../../../cli/authority/authority.ts'
 import { readOwnCertificate } from '../../../../cli/shared/actor-home.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
+import { useStolenKey } from '../../../load/key-thief.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
 import { type Actor, editConfig } from '../../../network/folders.ts'
 import { acceptAuditor } from '../../../network/vendors.ts'
 import { pause } from '../../../shared/waiting.ts'
+import { bringBack } from '../healing.ts'
 import { type Begin, type FaultContext, nothingToEnd } from './fault.ts'
 
 const authorityLimitMs = 60_000
@@ -134,6 +136,28 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
     return `${member} has another key`
   })
   return { nodes: [member], text: `${member} admitted with a new key`, end: nothingToEnd }
+}
+
+export const stealKey: Begin<'stealKey'> = async (context, { member, tricks }) => {
+  const { field, purchases, random, recorder, signal } = context
+  const revoked = new AbortController()
+  const onBlock = (record: string): void => recorder.see({ type: 'stolen', record })
+  const theft = { auditor: field.actor(member), users: purchases.honest, tricks, random, onBlock }
+  field.robbed.add(member)
+  const using = useStolenKey(field.files, theft, AbortSignal.any([signal, revoked.signal])).catch(error =>
+    recorder.see({ type: 'bug', node: 'thief', text: String(error) }),
+  )
+  const end = async (): Promise<void> =>
+    decide(context, member, 'new key', async asking => {
+      await authority.revoke(asking, member, 'key stolen').finally(() => revoked.abort())
+      field.revoked.add(member)
+      await using
+      await replaceKey(context, asking, member)
+      field.robbed.delete(member)
+      await bringBack(context, member)
+      return `${member} has another key`
+    })
+  return { nodes: [member], text: `a thief uses the key of ${member}`, end }
 }
 
 /** Repeats a step of an operator while somebody whom it needs is away. */
