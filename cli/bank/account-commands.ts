@@ -1,5 +1,6 @@
 // The commands `bank open|accounts|deposit|statement|books`: accounts and what moved on them.
 import { randomUUID } from 'node:crypto'
+import { parseAmount } from '../../proto/money.ts'
 import { underWay } from '../shared/interrupt.ts'
 import { type Column, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
@@ -66,6 +67,8 @@ function addDeposit(bank: Command): void {
     .does(async (output, user: string, amount: string, options: { reference?: string }) => {
       const { accountOf } = await argumentsModule()
       const account = accountOf(output.dir, user)
+      // the service would answer with the pattern of its schema
+      parseAmount(amount)
       const reference = options.reference ?? randomUUID()
       const again = options.reference === undefined ? `--reference ${reference}` : 'the same reference'
       const hint = () => `it may be booked all the same: repeat it with ${again}`

@@ -48,6 +48,7 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     for (const wrong of ['twin', 'nobody', '../users/alice'])
       expect(() => certificateOf(net.dir, wrong)).toThrow(expect.objectContaining({ code: 'bad_input' }))
     expect(await run('open', path.join(net.dir, 'auditor', 'certificate.pem'))).toMatchObject({ role: 'auditor' })
+    expect((await mupib('bank', 'deposit', 'alice', '1.50', '--dir', net.dir)).errors).toContain('not an amount')
     expect(await run('deposit', 'alice', '50', '--reference', 'cash')).toMatchObject({ balance: '50' })
     const issued = await run<{ tokens: { group: unknown; index: number; signature: string }[] }>(
       'issue',

@@ -154,7 +154,7 @@ function paidText({ entry, problem }: Outcome): string {
   }
 }
 
-const outcomeTable = (rows: readonly Record<string, unknown>[]): string =>
+const outcomeTable = (rows: readonly Record<string, unknown>[], ifEmpty = 'nothing yet'): string =>
   table(
     rows,
     [
@@ -171,7 +171,7 @@ const outcomeTable = (rows: readonly Record<string, unknown>[]): string =>
         cell: row => String((row.problem as { message?: string } | undefined)?.message ?? row.reason ?? ''),
       },
     ],
-    'nothing',
+    ifEmpty,
   )
 
 function addReturn(user: Command): void {
@@ -191,7 +191,7 @@ function addReturn(user: Command): void {
         }
         const outcomes = await (options.unchecked ? wallet.returnUnchecked() : wallet.returnTokens(options.count))
         const rows = await Promise.all(outcomes.map(outcomeJson))
-        output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows))
+        output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free'))
         const problem = outcomes.find(outcome => outcome.problem)?.problem
         const { isShortReturn } = await entriesModule()
         if (problem) process.exitCode = exitCodeOf(problem)
@@ -211,7 +211,7 @@ function addRecover(user: Command): void {
         output.result(
           result,
           () =>
-            `${outcomeTable(rows)}${problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''}`,
+            `${outcomeTable(rows, 'nothing is open')}${problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''}`,
         )
         const first: Entry | undefined = outcomes.find(
           ({ entry, problem: of }) => of && entry.kind !== 'payment',
