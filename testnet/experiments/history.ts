@@ -246,7 +246,7 @@ export type Seen =
     }
   /** The authority has the ledger's answer to a revocation. */
   | { readonly type: 'revoked'; readonly party: string }
-  /** Somebody other than the auditor has signed this token block with its key. */
+  /** A thief has signed this record with the key of a bank or an auditor. */
   | { readonly type: 'stolen'; readonly record: string }
   /** At the end: what should have come to its end by then and did not. */
   | { readonly type: 'unfinished'; readonly what: string }

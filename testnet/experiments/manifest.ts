@@ -137,9 +137,9 @@ const actions = {
   }),
   /** The member is admitted with a new key, and started again with it. */
   admit: party(/^((bank|auditor)(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
-  /** A thief signs token blocks with an auditor's key. When the fault ends, the key is revoked and replaced. */
+  /** A thief signs token blocks with an auditor's key, or publications with a bank's. When the fault ends, the key is revoked and replaced. */
   stealKey: z.strictObject({
-    member: z.string().regex(/^auditor(-2)?$/, 'auditor or auditor-2'),
+    member: z.enum(['bank', 'bank-2', 'auditor', 'auditor-2']),
     tricks: z
       .array(z.enum(thiefTricks))
       .min(1)

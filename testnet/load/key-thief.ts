@@ -1,22 +1,24 @@
-// Somebody who has an auditor's key, and overhears the payments that are sent to it. It signs token blocks in the
-// auditor's name, which take the numbers of the auditor's own.
+// Somebody who has the key of a bank or an auditor. It signs records in that name, which take the numbers of the owner's.
 import { readOwnCertificate } from '../../cli/shared/actor-home.ts'
 import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import type { PresentedPayment } from '../../cli/shared/payment.ts'
 import { connectLedger } from '../../node/client/client.ts'
-import type { LedgerClient } from '../../node/client/types.ts'
 import { readGenesis, readIdentity } from '../../node/config.ts'
-import { genesisHash } from '../../proto/genesis.ts'
-import type { Digest } from '../../proto/hash.ts'
+import { type Genesis, genesisHash } from '../../proto/genesis.ts'
+import { type Digest, sha256 } from '../../proto/hash.ts'
 import { signatureBytes } from '../../proto/keys.ts'
+import { type SignedRecord, signRecord } from '../../proto/records.ts'
 import type { Actor, NetworkFiles } from '../network/folders.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
+import type { GenesisClient } from './genesis-client.ts'
 import { unlessBug } from './shopper.ts'
 import { stolenBlock } from './thief.ts'
 import type { WalletShopper } from './wallet-shopper.ts'
 
 const lookEveryMs = 20
+const publishEveryMs = 150
+const dayMs = 86_400_000
 
 /** Share of the overheard payments that lead to a block. */
 const theftShare = 0.4
@@ -26,8 +28,8 @@ const unsigned = (payment: PresentedPayment): PresentedPayment => ({
   signature: new Uint8Array(signatureBytes),
 })
 
-/** What a thief puts into a block, given a user's newest payment and an earlier one. */
-export const tricks = {
+/** What an auditor's thief puts into a block, given a user's newest payment and an earlier one. */
+const tricks = {
   ahead: newest => newest,
   again: (_, earlier) => earlier,
   unsigned,
@@ -36,41 +38,64 @@ export const tricks = {
 } as const satisfies Record<string, (newest: PresentedPayment, earlier: PresentedPayment) => PresentedPayment>
 
 export interface KeyTheft {
-  readonly auditor: Actor
+  readonly owner: Actor
+  /** Those whose payments to an auditor are overheard. */
   readonly users: readonly WalletShopper[]
   readonly tricks: readonly (keyof typeof tricks)[]
   readonly random: SeededRandom
-  /** Hears of each block before it is submitted. */
-  readonly onBlock: (record: Digest) => void
+  /** Hears of each record before it is submitted. */
+  readonly onRecord: (record: Digest) => void
+  readonly signal: AbortSignal
+}
+
+function submit({ ledger }: GenesisClient, { onRecord }: KeyTheft, record: SignedRecord): Promise<unknown> {
+  onRecord(record.digest)
+  return ledger.submit(record)
+}
+
+async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletShopper): Promise<void> {
+  const { random, signal } = theft
+  const heard = new Map<number, PresentedPayment>()
+  const steal = async (newest: PresentedPayment): Promise<void> => {
+    const payment = tricks[random.pick(theft.tricks)](newest, random.pick([...heard.values()]))
+    const last = await thief.ledger.sequenceHead('tokenBlock', payment.holder)
+    await submit(thief, theft, stolenBlock(thief, payment, last, { w0: 100, pending: random.fraction() < 0.5 }))
+  }
+  for (; !signal.aborted; await pause(lookEveryMs, signal))
+    for (const entry of user.wallet.book.openEntries) {
+      if (entry.kind !== 'payment' || entry.payment.auditor !== thief.name || heard.has(entry.number)) continue
+      heard.set(entry.number, entry.payment)
+      if (!signal.aborted && random.fraction() < theftShare) await steal(entry.payment).catch(unlessBug)
+    }
+}
+
+/** Publishes single tokens that nobody has paid for, and that nobody spends. */
+async function publish(thief: GenesisClient, theft: KeyTheft, { members, timing }: Genesis): Promise<void> {
+  const { tokenValue: value } = members.find(({ name }) => name === thief.name)!
+  const publishOne = async (): Promise<void> => {
+    const { number, digest: previous } = await thief.ledger.sequenceHead('publication')
+    const issuedAt = Date.now()
+    const terms = { value, issuedAt, payBy: issuedAt + dayMs, expiry: issuedAt + dayMs + timing.settlementMs }
+    const content = { ...thief.heading, number: number + 1, previous, ...terms, hashes: sha256(Buffer.from(previous)) }
+    await submit(thief, theft, signRecord({ kind: 'publication', ...content }, thief.key))
+  }
+  for (; !theft.signal.aborted; await pause(publishEveryMs, theft.signal)) await publishOne().catch(unlessBug)
 }
 
 /** Uses the key until the signal aborts. Throws only for bugs. */
-export async function useStolenKey(files: NetworkFiles, theft: KeyTheft, signal: AbortSignal): Promise<void> {
-  const { auditor, random } = theft
-  const { seed, key } = readIdentity(auditor.keyFile)
-  const genesis = readGenesis(files.genesisFile)
-  const { fingerprint: signer } = readOwnCertificate(auditor.certificateFile).facts
-  const thief = { key, heading: { network: genesisHash(genesis), signer } }
-  const submit = async (ledger: LedgerClient, payment: PresentedPayment): Promise<void> => {
-    const last = await ledger.sequenceHead('tokenBlock', payment.holder)
-    const record = stolenBlock(thief, payment, last, { w0: 100, pending: random.fraction() < 0.5 })
-    theft.onBlock(record.digest)
-    await ledger.submit(record)
+export async function useStolenKey({ genesisFile, peersFile }: NetworkFiles, theft: KeyTheft): Promise<void> {
+  const { owner, users, signal } = theft
+  const { seed, key } = readIdentity(owner.keyFile)
+  const genesis = readGenesis(genesisFile)
+  const heading = { network: genesisHash(genesis), signer: readOwnCertificate(owner.certificateFile).facts.fingerprint }
+  const thief = { name: owner.name, key, heading, ledger: await connectLedger({ genesis, seed, peersFile }) }
+  const work =
+    owner.kind === 'bank' ? [publish(thief, theft, genesis)] : users.map(user => signBlocks(thief, theft, user))
+  try {
+    await unlessAborted(signal, Promise.all(work))
+  } catch (error) {
+    if (!signal.aborted) throw error
+  } finally {
+    await thief.ledger.close()
   }
-  const watch = async (ledger: LedgerClient, user: WalletShopper): Promise<void> => {
-    const heard = new Map<number, PresentedPayment>()
-    for (; !signal.aborted; await pause(lookEveryMs, signal))
-      for (const entry of user.wallet.book.openEntries) {
-        if (entry.kind !== 'payment' || entry.payment.auditor !== auditor.name || heard.has(entry.number)) continue
-        heard.set(entry.number, entry.payment)
-        if (signal.aborted || random.fraction() >= theftShare) continue
-        const trick = tricks[random.pick(theft.tricks)]
-        await submit(ledger, trick(entry.payment, random.pick([...heard.values()]))).catch(unlessBug)
-      }
-  }
-  const ledger = await connectLedger({ genesis, seed, peersFile: files.peersFile })
-  const watching = Promise.all(theft.users.map(user => watch(ledger, user)))
-  await unlessAborted(signal, watching)
-    .catch(error => signal.aborted || Promise.reject(error))
-    .finally(() => ledger.close())
 }

@@ -82,7 +82,7 @@ export function drawExperiment(seed: number): Manifest {
   const twisted = twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
   // not one of the twists, because most schedules have no channels
   if (seed % 20 === 1) return withCrowd(new Random(seed).fork(87), twisted)
-  if (seed % 20 === 11) return withTheft(new Random(seed).fork(88), twisted)
+  if (seed % 20 === 11) return withTheft(new Random(seed).fork(88), twisted, seed % 60 === 51 ? 'bank' : 'auditor')
   // unlike a till, a swindler does not show an auditor what its lost store had approved
   const isLoss = (fault: Fault): boolean =>
     fault.action === 'oldSnapshot' || (fault.action === 'wipe' && fault.nodes.includes('auditor'))
@@ -177,12 +177,12 @@ function withLosses(random: Random, manifest: Manifest): Manifest {
 const isLossOf = (party: string, fault: Fault): boolean =>
   (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
 
-/** A thief uses the auditor's key until it is replaced. */
-function withTheft(random: Random, manifest: Manifest): Manifest {
+/** A thief uses a member's key until it is replaced. */
+function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor'): Manifest {
   const { network, load, phases } = manifest
-  if (changesCertificate(manifest.faults, 'auditor') || isSlowRun(manifest)) return manifest
+  if (changesCertificate(manifest.faults, member) || isSlowRun(manifest)) return manifest
   // tills cannot bring back to a lost store what a revoked key had signed
-  const others = manifest.faults.filter(fault => fault.action !== 'oldWallet' && !isLossOf('auditor', fault))
+  const others = manifest.faults.filter(fault => fault.action !== 'oldWallet' && !isLossOf(member, fault))
   const when = {
     at: random.below(phases.faults >> 1),
     lasts: random.pick([400, 1_000, phases.faults]),
@@ -195,7 +195,7 @@ function withTheft(random: Random, manifest: Manifest): Manifest {
     network: { ...network, paymentTime: 3 * pauses.capMs },
     load: { ...load, deadline },
     phases: { ...phases, settle: deadline + 1_000 },
-    faults: [...others, { ...when, action: 'stealKey', member: 'auditor', tricks }],
+    faults: [...others, { ...when, action: 'stealKey', member, tricks }],
   }
 }
 

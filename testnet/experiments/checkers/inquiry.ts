@@ -98,3 +98,7 @@ export function revokedIn({ history }: Pick<Run, 'history'>): string[] {
   }
   return [...revoked]
 }
+
+/** Returns the records that a thief has signed with a member's key. */
+export const stolenIn = ({ history }: Pick<Run, 'history'>): ReadonlySet<string> =>
+  new Set(history.flatMap(event => (event.type === 'stolen' ? [event.record] : [])))

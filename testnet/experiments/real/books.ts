@@ -26,6 +26,8 @@ interface BankRow {
   readonly redeemed: number
   readonly returned: number
   readonly expired: number
+  /** The books say that nobody has paid for it. */
+  readonly isUnpaid: boolean
 }
 
 interface AuditorBooks {
@@ -82,10 +84,19 @@ async function abandonedTokens({ auditors }: Market, users: readonly WalletShopp
   return (await Promise.all(users.map(abandonedBy))).flat()
 }
 
+/** How a bank's books name a publication that it has not made, or cannot read. */
+const unpaidFault = /paid for the tokens of publication (\d+),/
+
+interface BankBooks {
+  readonly outstandingTokens: readonly BankRow[]
+  readonly check: { readonly faults: readonly string[] }
+}
+
 async function issuedBy([bank, call]: readonly [string, Operator]): Promise<BankRow[]> {
-  const books = await atMost(answerLimitMs, call<{ outstandingTokens: BankRow[] }>('GET', '/books'))
+  const books = await atMost(answerLimitMs, call<BankBooks>('GET', '/books'))
   if (!books) throw new MupibError('timeout', `${bank} does not show its books`)
-  return books.outstandingTokens.map(row => ({ ...row, bank }))
+  const unpaid = books.check.faults.map(fault => Number(unpaidFault.exec(fault)?.[1]))
+  return books.outstandingTokens.map(row => ({ ...row, bank, isUnpaid: unpaid.includes(row.publication) }))
 }
 
 /** Has an auditor hold its books against those of its banks and of the vendors. */
@@ -105,7 +116,9 @@ async function accountsOf(
   // its outbox has said that it is empty, so nobody sends these any more
   const forgotten = inFlight.transfers.count + inFlight.redemptions.count
   return [...checks, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
-    ({ check, expected, found, faults: [fault] }) => {
+    ({ check, expected, found, faults }) => {
+      // `countMoney` looks at those
+      const fault = faults.find(text => !unpaidFault.test(text))
       return { name: `${check} (${auditor})`, left: expected, right: found, fault }
     },
   )
@@ -180,12 +193,14 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
   return shown.flat()
 }
 
-/** Counts every token where its holder, the bank or the ledger has it. */
+/** Counts every token where its holder, the bank or the ledger has it. `stolen` are the records of thieves. */
 export function countMoney(
-  { issued, filled, abandoned, accounts }: BooksSeen,
+  { issued: listed, filled, abandoned, accounts }: BooksSeen,
   { records, consumed, returned, late }: StoredChain,
   holders: readonly Shopper[],
+  stolen: ReadonlySet<string>,
 ): MoneySeen {
+  const issued = listed.filter(({ isUnpaid }) => !isUnpaid)
   const sum = (of: (row: BankRow) => number): number => issued.reduce((total, row) => total + of(row), 0)
   const expired = new Set(
     issued.filter(row => row.expired > 0).map(({ bank, publication }) => `${bank}-${publication}`),
@@ -204,13 +219,12 @@ export function countMoney(
   // of what was spent, the bank has kept what nobody redeemed in time
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
   const paid = sum(row => (row.expired > 0 ? 0 : row.redeemed))
-  const published = records.filter(({ kind, refusal }) => kind === 'publication' && refusal === undefined).length
-  const known = {
-    name: 'the banks know their publications',
-    left: `${published}`,
-    right: `${issued.length}`,
-    fault: undefined,
-  }
+  const published = records.filter(({ kind, refusal }) => kind === 'publication' && refusal === undefined)
+  const thieves = published.filter(({ digest }) => stolen.has(digest)).length
+  const known = [
+    ['the banks know their publications', published.length, listed.length],
+    ['the banks list as unpaid what thieves have published', thieves, listed.length - issued.length],
+  ] as const
   return {
     issued: sum(row => row.issued),
     held: held.reduce((total, { free }) => total + free, 0),
@@ -219,6 +233,9 @@ export function countMoney(
     redeemed,
     takenBack: sum(row => row.returned),
     expiredUnspent: sum(row => row.expired) + unbooked.length,
-    books: [...accounts, known],
+    books: [
+      ...accounts,
+      ...known.map(([name, left, right]) => ({ name, left: `${left}`, right: `${right}`, fault: undefined })),
+    ],
   }
 }

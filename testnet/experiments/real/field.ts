@@ -64,7 +64,7 @@ export class Field {
   readonly replaced = new Set<string>()
   /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
   readonly revoked = new Set<string>()
-  /** Auditors whose key a thief can still use. A recovery would take its blocks for their own. */
+  /** Members whose key a thief can still use. A recovery would take its records for their own. */
   readonly robbed = new Set<string>()
   /** Auditors that are no members any more, and whose books nobody can read. */
   readonly removed = new Set<string>()

@@ -12,6 +12,7 @@ import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
+import { stolenIn } from '../checkers/inquiry.ts'
 import type { EngineOptions } from '../engine.ts'
 import type { HistoryEvent } from '../history.ts'
 import { changesCertificate } from '../manifest.ts'
@@ -232,7 +233,7 @@ export async function finishReading(run: RealRun, { progress }: EngineOptions): 
     if (books) {
       recorder.see({
         type: 'money',
-        money: countMoney(books, chain, [...purchases.shoppers, ...probes.holders]),
+        money: countMoney(books, chain, [...purchases.shoppers, ...probes.holders], stolenIn(recorder)),
       })
       for (const insurance of books.insurance) recorder.see(insurance)
     }

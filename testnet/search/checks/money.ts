@@ -1,9 +1,9 @@
 // Rules of money that follow from the expiries, trust and dispute windows of a run's records.
-import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt } from '../../experiments/checkers/inquiry.ts'
+import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt, stolenIn } from '../../experiments/checkers/inquiry.ts'
 import type { Checker } from '../../experiments/history.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { thiefClient } from '../../load/thief.ts'
-import { harmedIn, isAuditorHarmed, stolenIn } from './stores.ts'
+import { harmedIn, isAuditorHarmed } from './stores.ts'
 
 /** I6: what expired unspent is the bank's. */
 const expiredStay: Checker = run => {
@@ -104,7 +104,7 @@ const honestNeverBlamed: Checker = run => {
   // a stolen payment is evidence against the thief
   const stolen = stolenIn(run)
   const isRobbed = [...eventsOf(run, 'record')].some(
-    ({ signer, digest }) => signer === thiefClient || stolen.has(digest),
+    ({ signer, digest, block }) => signer === thiefClient || (block && stolen.has(digest)),
   )
   for (const { auditor, kind, payment, faults } of eventsOf(run, 'finding')) {
     // and tokens that expired in its queue are evidence against the auditor

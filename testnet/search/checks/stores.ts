@@ -14,10 +14,6 @@ export const harmedIn = (run: Run): ReadonlySet<string> => new Set(harmsIn(run).
 
 export const isAuditorHarmed = (run: Run): boolean => [...harmedIn(run)].some(name => name.startsWith('auditor'))
 
-/** Returns the token blocks that a thief has signed with an auditor's key. */
-export const stolenIn = (run: Run): ReadonlySet<string> =>
-  new Set([...eventsOf(run, 'stolen')].map(({ record }) => record))
-
 /** I7 for banks and auditors: what is persisted before it is submitted is never signed under the same number again. */
 const numbersOnce: Checker = run => {
   const inquiry = new Inquiry('I7', 'no bank or auditor signs two records under one number')

@@ -97,7 +97,7 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
   return { nodes: [member], text: `certificate of ${member} renewed`, end: nothingToEnd }
 }
 
-/** A recovery needs it for the tokens that it signed. No thief has used it, so all publications are the bank's own. */
+/** A recovery needs it for the tokens that it signed. A thief's publications name no orders, so it needs no `upTo` to tell them apart. */
 function keepFormerKey({ folder, keyFile, configFile }: Actor, file: string): void {
   fs.renameSync(keyFile, path.join(folder, file))
   editConfig<{ formerKeys?: object[] }>(configFile, ({ formerKeys = [] }) => ({
@@ -141,22 +141,23 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
 export const stealKey: Begin<'stealKey'> = async (context, { member, tricks }) => {
   const { field, purchases, random, recorder, signal } = context
   const revoked = new AbortController()
-  const onBlock = (record: string): void => recorder.see({ type: 'stolen', record })
-  const theft = { auditor: field.actor(member), users: purchases.honest, tricks, random, onBlock }
+  const onRecord = (record: string): void => recorder.see({ type: 'stolen', record })
+  const theft = { owner: field.actor(member), users: purchases.honest, tricks, random, onRecord }
   field.robbed.add(member)
-  const using = useStolenKey(field.files, theft, AbortSignal.any([signal, revoked.signal])).catch(error =>
-    recorder.see({ type: 'bug', node: 'thief', text: String(error) }),
+  const using = useStolenKey(field.files, { ...theft, signal: AbortSignal.any([signal, revoked.signal]) }).catch(
+    error => recorder.see({ type: 'bug', node: 'thief', text: String(error) }),
   )
-  const end = async (): Promise<void> =>
-    decide(context, member, 'new key', async asking => {
-      await authority.revoke(asking, member, 'key stolen').finally(() => revoked.abort())
-      field.revoked.add(member)
+  const end = async (): Promise<void> => {
+    await revoke(context, { action: 'revoke', member })
+    decide(context, member, 'admission', async asking => {
+      revoked.abort()
       await using
       await replaceKey(context, asking, member)
       field.robbed.delete(member)
       await bringBack(context, member)
       return `${member} has another key`
     })
+  }
   return { nodes: [member], text: `a thief uses the key of ${member}`, end }
 }
 
