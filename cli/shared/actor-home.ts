@@ -192,7 +192,7 @@ export function checkUnexpired({ certificate: { name, role, facts } }: Pick<Part
   const issue = `mupib authority issue ${name} --role ${role} --public-key ${toHex(facts.publicKey)} --out FOLDER`
   const hint =
     role === 'user'
-      ? `${issue}, then mupib user renew FOLDER/certificate.pem`
+      ? `${issue}, then mupib user renew FOLDER/certificate.pem --user ${name}`
       : role === 'vendor'
         ? `${issue}, then put FOLDER/certificate.pem into its folder`
         : `while validators run: mupib authority renew ${name} --out ITS-FOLDER/certificate.pem`
