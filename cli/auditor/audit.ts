@@ -1,12 +1,11 @@
 // Checks the auditor's own books: verifies every stored verdict again and recomputes every sum. Also lists what has
 // to be compared with the books of banks and vendors.
-import { bytesOfHex } from '../../proto/bytes.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import type { Auditor } from './auditor.ts'
 import type { BlockOf, OpenRedemption } from './money-store.ts'
-import { countedIn } from './settling.ts'
+import { signedOf } from './store.ts'
 
 /** One thing that must hold; amounts in minor units. */
 export interface Check {
@@ -182,8 +181,9 @@ function consumedOf(auditor: Auditor, user: string, number: number, keys: readon
     if (digest !== block.record.digest) return undefined
     // of a thief's block, only what was settled is in the books
     const mayBeThiefs = auditor.home.members.isRevoked(verdict.signer)
-    const counted = countedIn(auditor.home, { signer: verdict.signer, user: bytesOfHex(user) }, transactions)
-    const booked = counted.filter(({ payload }) => !mayBeThiefs || auditor.context.money.settlement(payload))
+    const booked = signedOf(kept, transactions).filter(
+      ({ payload }) => !mayBeThiefs || auditor.context.money.settlement(payload),
+    )
     const tokens = booked.flatMap(transaction => transaction.tokens).filter(({ use }) => use === 'consumed')
     return tokens.reduce((sum, { bank }) => sum + (auditor.home.members.bankOf(bank)?.tokenValue ?? 0n), 0n)
   } catch {

@@ -6,6 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { TokenBlock } from '../../proto/records.ts'
 import { type SignedStatement, storeLost, type Transfer } from '../../proto/statements.ts'
+import { verifyPayload } from '../../proto/token.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { lostRecord } from '../shared/decided-records.ts'
@@ -16,7 +17,7 @@ import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
-import { countedIn, type Settling } from './settling.ts'
+import type { Settling } from './settling.ts'
 import type { AuditorStore, KeptOpenPayment, LostBlock } from './store.ts'
 
 interface RulingParts {
@@ -102,7 +103,7 @@ function openBlocksBefore({ store }: Context, lost: readonly LostBlock[]): LostB
 
 /**
  * Takes up a block that a lost store had submitted. `paid` are transfers about which this store knows nothing. Throws
- * `store_behind` if the block is newer than the loss, because then somebody else signs with this auditor's key, and
+ * `store_behind` if the block is newer than the loss or holds an unsigned payment, because then somebody else signs with this auditor's key, and
  * that is not revoked yet.
  */
 export async function recoverBlock(
@@ -116,13 +117,19 @@ export async function recoverBlock(
   const { user, number, digest } = lost
   const { signed, decided } = await lostRecord<TokenBlock>(client, digest, `block ${number} of user ${user}`)
   const { record } = signed
-  const mayBeThiefs = home.members.isRevoked(record.signer)
-  if (!mayBeThiefs && record.transactions.some(({ time }) => time > store.recoveredAt()))
+  const { answer, transactions, height, verdict, time } = decided
+  const counted = new Set(
+    transactions.filter(({ payload, signature }) => verifyPayload(payload, record.user, signature)),
+  )
+  const isRevoked = home.members.isRevoked(record.signer)
+  const isForeign =
+    counted.size < transactions.length || record.transactions.some(({ time }) => time > store.recoveredAt())
+  if (isForeign && !isRevoked)
     throw new MupibError('store_behind', `the ledger has a block of user ${user} that this auditor did not sign`, {
       hint: 'if its key was stolen: revoke it, admit a new one, and recover with that',
     })
-  const { answer, transactions, height, verdict, time } = decided
-  const counted = new Set(countedIn(home, record, transactions))
+  // a thief can date payments as it likes, and by now the tills have shown what a lost store had approved
+  const mayBeThiefs = isRevoked || time > context.salesWindow.end()
   // payments in this block must not go into another one, even if the copy still has them in a queue
   const payloads = new Set([...counted].map(({ payload }) => payload))
   const known = (await store.openPayments(user)).filter(payment => payloads.has(payment.digest))
@@ -146,8 +153,12 @@ export async function recoverBlock(
       : [],
   )
   // no bank pays for a block with an unsigned payment
-  const unsigned = transactions.filter(transaction => !counted.has(transaction))
-  const isRedeemable = unsignedPayment(unsigned, record.user) === undefined
+  const unsigned = transactions.flatMap((transaction, at) => (counted.has(transaction) ? [] : [at]))
+  const isRedeemable =
+    unsignedPayment(
+      unsigned.map(at => transactions[at]!),
+      record.user,
+    ) === undefined
   const changes = [
     ...ruled,
     parts.settling.book(
@@ -161,7 +172,7 @@ export async function recoverBlock(
         record: signed,
         sequences: known.map(({ sequence }) => sequence),
       }),
-      store.putBlockAnswer(user, number, { answer, latencyMs: 0 }),
+      store.putBlockAnswer(user, number, { answer, latencyMs: 0, unsigned }),
       ...record.transactions.flatMap(({ time: signedAt }, at) => {
         const { payload, signature } = transactions[at]!
         // a wallet that is shown a made-up payment as its newest pays no more

@@ -4,18 +4,16 @@ import type { WriteOp } from '../../node/storage/database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { decodeHeader } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/hash.ts'
-import type { TokenBlock } from '../../proto/records.ts'
 import { type SignedStatement, signStatement, type Transfer } from '../../proto/statements.ts'
-import { verifyPayload } from '../../proto/token.ts'
 import { decodeRecordVerdict, type TokenVerdict, type TransactionVerdict } from '../../proto/verdict.ts'
 import { partsOf } from '../shared/parts.ts'
-import type { AuditorHome, Change, Context } from './context.ts'
+import type { Change, Context } from './context.ts'
 import { type BankExposure, isBanksFault, type Worth } from './exposure.ts'
 import type { MoneyStore, OpenRedemption, Settlement, VendorShare } from './money-store.ts'
 import { blockRisk } from './risk.ts'
 import type { OpenPayment } from './rules.ts'
 import { blockBooks, type DecidedPayment, emptyTotals, settlePayment, type VendorTotals } from './settlement.ts'
-import { type TakenPayment, transactionsOf } from './store.ts'
+import { signedOf, type TakenPayment } from './store.ts'
 
 /** Accepts orders for banks once they are on disk. */
 export interface Sender {
@@ -45,19 +43,6 @@ interface RestoredPayment {
   /** True if the bank has carried out the transfer. */
   readonly isPaid?: boolean
 }
-
-/**
- * Returns the payments of a decided block that count. A thief of a revoked key may have put any there without its
- * signature. The ledger lets their tokens be used again, so they are as if they were in no block.
- */
-export const countedIn = (
-  { members }: AuditorHome,
-  { signer, user }: Pick<TokenBlock, 'signer' | 'user'>,
-  transactions: readonly TransactionVerdict[],
-): readonly TransactionVerdict[] =>
-  members.isRevoked(signer)
-    ? transactions.filter(({ payload, signature }) => verifyPayload(payload, user, signature))
-    : transactions
 
 /** Blocks whose books are made again in one write. */
 const bookedAtOnce = 8
@@ -183,13 +168,13 @@ export class Settling {
   }
 
   #bookAgain(user: string, number: number): Change {
-    const { store, money, home } = this.#context
+    const { store, money } = this.#context
     const operations = [money.putStaleBooks(user, number, false)]
     const kept = store.blockAnswer(user, number)
     if (!kept) return { operations }
     const { header, recordLeaf } = kept.answer
-    const { record, signer } = decodeRecordVerdict(recordLeaf)
-    const transactions = countedIn(home, { signer, user: bytesOfHex(user) }, transactionsOf(kept))
+    const { record } = decodeRecordVerdict(recordLeaf)
+    const transactions = signedOf(kept)
     const { height } = decodeHeader(header)
     return { operations: [...operations, this.#putBooks({ user, number, record, height, transactions })] }
   }

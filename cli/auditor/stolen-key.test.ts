@@ -25,6 +25,7 @@ import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
 import { othersBooks } from './others-books.ts'
 import { trustFileJson } from './reports.ts'
+import { tokenStates } from './token-state.ts'
 import { TrustBook } from './trust-book.ts'
 
 /** Revokes an auditor's key and gives it another. */
@@ -120,6 +121,41 @@ it('is paid for a queued payment that the thief has put into a block without its
   const { checks, redemptions } = await auditBooks(auditor)
   expect(redemptions).toMatchObject([{ amount: '2', state: 'redeemed' }])
   expect(checks.filter(({ holds }) => !holds)).toEqual([])
+})
+
+it('stops at a backdated block with an unsigned payment, which no lost store of its own can have made', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const robbed = await world.auditor({})
+  world.onClose(() => robbed.close())
+  const user = await world.user(1)
+  const payment = { ...world.pay(user, user.tokens, { time: 0 }), signature: new Uint8Array(64) }
+  decideBlock(world.net.ledger, user.identity.key, [payment])
+  await expect(robbed.failed).rejects.toMatchObject({ code: 'store_behind' })
+})
+
+it('promises nothing for a backdated block that comes long after any loss of its store', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const robbed = await world.auditor({ trust: { w0: 6 } })
+  world.onClose(() => robbed.close())
+  const user = await world.user(1)
+  const payment = world.pay(user, [{ ...user.tokens[0]!, index: 1_000 }], { time: 0 })
+  world.net.ledger.passTo(robbed.context.salesWindow.end() + 1)
+  decideBlock(world.net.ledger, user.identity.key, [payment])
+  await until(() => robbed.blockAnswer(user.key, 1))
+  const { store } = robbed.context
+  expect(store.payments.authorization(world.digest(payment))!.statement.answer).toBe('declined')
+  expect(store.user(user.key)!.terms.w0).toBe(6)
+})
+
+it('does not call a token consumed that only an unsigned payment has used', async () => {
+  const { user, auditor } = await afterTheft({}, (world, user) =>
+    decideBlock(world.net.ledger, user.identity.key, [
+      { ...world.pay(user, user.tokens), signature: new Uint8Array(64) },
+    ]),
+  )
+  expect(await tokenStates(auditor, user.key, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unsure' })
 })
 
 it('pays nobody for the thief’s block with tokens of a bank that it does not accept', async () => {

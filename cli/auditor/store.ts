@@ -5,7 +5,7 @@ import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type SignedRecord, type TokenBlock, type TrustTerms } from '../../proto/records.ts'
-import { decodeTransactionVerdict } from '../../proto/verdict.ts'
+import { decodeTransactionVerdict, type TransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
 import { drop, listRows, put } from '../shared/rows.ts'
@@ -26,6 +26,8 @@ export interface KeptBlock {
 export interface KeptBlockAnswer {
   readonly answer: RecordAnswer
   readonly latencyMs: number
+  /** Places of the payments that lack their holder's signature. Only a thief's block has any. */
+  readonly unsigned?: readonly number[]
 }
 
 /** An auditor's state for one user. */
@@ -113,8 +115,9 @@ export class AuditorStore {
     if (!row) return undefined
     const reader = new Reader(row)
     const kept = { latencyMs: reader.u64() / 1_000, answer: decodeRecordAnswer(reader.bytes(limits.clientFrameBytes)) }
-    reader.end()
-    return kept
+    const unsigned: number[] = []
+    while (reader.remaining > 0) unsigned.push(reader.u32())
+    return { ...kept, unsigned }
   }
 
   putOpenPayment(user: string, { sequence, digest, payment }: KeptOpenPayment): WriteOp {
@@ -232,12 +235,10 @@ export class AuditorStore {
     return drop(actorKey(actorPrefixes.block, user, number))
   }
 
-  putBlockAnswer(user: string, number: number, { answer, latencyMs }: KeptBlockAnswer): WriteOp {
-    const value = new Writer(256)
-      .u64(Math.round(latencyMs * 1_000))
-      .bytes(encodeRecordAnswer(answer))
-      .finish()
-    return put(actorKey(actorPrefixes.blockAnswer, user, number), value)
+  putBlockAnswer(user: string, number: number, { answer, latencyMs, unsigned = [] }: KeptBlockAnswer): WriteOp {
+    const value = new Writer(256).u64(Math.round(latencyMs * 1_000)).bytes(encodeRecordAnswer(answer))
+    for (const place of unsigned) value.u32(place)
+    return put(actorKey(actorPrefixes.blockAnswer, user, number), value.finish())
   }
 
   /** Returns all users who have ever paid here. */
@@ -254,3 +255,12 @@ export class AuditorStore {
 
 /** Decodes the verdicts in a block's answer. */
 export const transactionsOf = ({ answer }: KeptBlockAnswer) => answer.transactionLeaves.map(decodeTransactionVerdict)
+
+/** Returns those of them that their holder has signed. The others bring no money, and their tokens can be used again. */
+export function signedOf(
+  kept: KeptBlockAnswer,
+  transactions: readonly TransactionVerdict[] = transactionsOf(kept),
+): TransactionVerdict[] {
+  const unsigned = new Set(kept.unsigned)
+  return transactions.filter((_, place) => !unsigned.has(place))
+}

@@ -10,7 +10,7 @@ import { banksOf } from '../shared/serial.ts'
 import { bodyLimits, callerOf } from '../shared/server.ts'
 import type { Auditor } from './auditor.ts'
 import type { Context } from './context.ts'
-import { transactionsOf } from './store.ts'
+import { signedOf } from './store.ts'
 
 type TokenKnown = 'unknown' | 'unsure' | 'queued' | 'consumed'
 
@@ -32,7 +32,7 @@ async function consumedTokens(auditor: Auditor, user: string, bank: string, publ
   const consumed = new Set<string>()
   for (const { user: payer, number } of await auditor.context.store.blocksWith(bank, publication)) {
     const kept = payer === user ? auditor.blockAnswer(user, number) : undefined
-    for (const { tokens } of kept ? transactionsOf(kept) : [])
+    for (const { tokens } of kept ? signedOf(kept) : [])
       for (const { bank: of, publication: from, index, use, verdict } of tokens)
         if (use === 'consumed' || verdict === '10') consumed.add(placeOf(of, from, index))
   }

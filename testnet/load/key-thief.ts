@@ -33,8 +33,13 @@ const tricks = {
   ahead: newest => newest,
   again: (_, earlier) => earlier,
   unsigned,
+  // dated so early that a lost store could have taken it
   madeUp: newest =>
-    unsigned({ ...newest, tokens: newest.tokens.map(token => ({ ...token, index: token.index + 1_000_000 })) }),
+    unsigned({
+      ...newest,
+      time: 0,
+      tokens: newest.tokens.map(token => ({ ...token, index: token.index + 1_000_000 })),
+    }),
 } as const satisfies Record<string, (newest: PresentedPayment, earlier: PresentedPayment) => PresentedPayment>
 
 export interface KeyTheft {
