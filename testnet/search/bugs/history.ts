@@ -216,4 +216,13 @@ export const formerBugs: readonly PlantedBug[] = [
     'a client asks one validator for an answer, and waits seconds for it',
     change('node/client/submission.ts', 'size <= this.context.faults', 'size <= (BUG ? 0 : this.context.faults)'),
   ),
+  bug(
+    'unsigned-copy-counts',
+    'an auditor drops a queued payment that a thief has put into a block without its signature',
+    change(
+      'cli/auditor/recovery.ts',
+      'new Set([...counted].map(({ payload }) => payload))',
+      'new Set([...(counted.size < transactions.length && BUG ? transactions : counted)].map(({ payload }) => payload))',
+    ),
+  ),
 ]
