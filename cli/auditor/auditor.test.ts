@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { eventually } from '../../node/testing/waiting.ts'
@@ -354,7 +354,11 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     // the bank does not hear about what follows
     const bank = world.urlOf('bank')
     world.address('bank', 'http://127.0.0.1:9')
+    onTestFinished(() => world.address('bank', bank))
     world.net.ledger.isHolding = true
+    // the deadline passes only after the approval
+    vi.useFakeTimers({ toFake: ['Date'] })
+    onTestFinished(() => void vi.useRealTimers())
     const deadline = Date.now() + 500
     await world.buy(first, user, user.tokens.slice(0, 2))
     const pending = await world.buy(first, user, user.tokens.slice(2, 6))
@@ -363,6 +367,7 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     const copy = memory.snapshot()
     world.net.ledger.release()
     for (const { digest } of [pending, held]) expect(await last(first, digest)).toBe('approved')
+    vi.useRealTimers()
     const approval = (await first.authorization(held.digest))!
     await beforeLoss(first)
     await first.close()
