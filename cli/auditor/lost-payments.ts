@@ -9,7 +9,7 @@ import { storeLost } from '../../proto/statements.ts'
 import { readAuditorStatement } from '../shared/authorization.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
-import { factsOf } from './check.ts'
+import { factsOf, staticRefusal } from './check.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
 import { totalOf } from './exposure.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
@@ -81,9 +81,13 @@ export class LostPayments {
       : undefined
   }
 
-  /** A restored wallet that was told that its tokens are unused may have spent them again, and would be charged. */
+  /** Returns whether an approved payment may go into a block. */
   #isUsable(payment: PresentedPayment): boolean {
-    return isInTime(payment) && payment.time > this.#context.store.vouchedUpTo(toHex(payment.holder))
+    const { home, store } = this.#context
+    // only a thief of the key approves these; in a block they would keep the bank from paying, or a recovery from ending
+    if (staticRefusal(payment, home) || payment.time > Date.now() + home.genesis.timing.paymentMs) return false
+    // a restored wallet that was told that its tokens are unused may have spent them again, and would be charged
+    return isInTime(payment) && payment.time > store.vouchedUpTo(toHex(payment.holder))
   }
 
   /** Restores a payment as `find` returned it. Throws `rate_limited`. */
@@ -110,10 +114,12 @@ export class LostPayments {
     const ordered = ownStatement(home, 'transfer', shown?.transfer, digest)
     const transfer =
       ordered && [payee, ...vendor.replacedKeys].includes(toHex(ordered.statement.payee)) ? ordered : undefined
+    const isKnown = authorizations.known(digest)?.statement.answer === 'approved'
+    const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
     const changes = (): Change[] => [
       keep,
       authorizations.keep(approval),
-      settling.restore({ payload: digest, vendor: payee, vendorName: vendor.name, worth, transfer }),
+      settling.restore({ payload: digest, vendor: payee, vendorName: vendor.name, worth, transfer, shownUnder }),
     ]
     if (!isOpen) {
       const stale = { operations: [money.putStaleBooks(user, approval.statement.block, true)] }

@@ -195,6 +195,9 @@ export class Outbox implements Sender {
     const tried = new Set<string>()
     const [first, later]: [OpenTransfer[], OpenTransfer[]] = [[], []]
     for (const item of items) {
+      const [, { shownUnder }] = item
+      // a thief could otherwise order more than the account holds, and be paid after the revocation
+      if (shownUnder && this.#context.home.members.isRevoked(shownUnder)) continue
       const payee = payeeOf(item)
       if (tried.has(payee)) later.push(item)
       else first.push(item)

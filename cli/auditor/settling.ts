@@ -42,6 +42,7 @@ interface RestoredPayment {
   readonly transfer?: SignedStatement<Transfer> | undefined
   /** True if the bank has carried out the transfer. */
   readonly isPaid?: boolean
+  readonly shownUnder?: Settlement['shownUnder']
 }
 
 /** Blocks whose books are made again in one write. */
@@ -79,7 +80,8 @@ export class Settling {
    * vendor later. The vendor is due the amount of the transfer that the auditor signed. If nobody has this transfer,
    * it is due the payment's value in whole units, because the running total that rounded it is lost.
    */
-  restore({ payload, vendor = '', vendorName = '', worth, transfer: shown, isPaid = false }: RestoredPayment): Change {
+  restore(restored: RestoredPayment): Change {
+    const { payload, vendor = '', vendorName = '', worth, transfer: shown, isPaid = false } = restored
     const { withholdingBp } = this.#context.home.own
     const before = this.#settlement(payload)
     const whole = (worth * BigInt(10_000 - withholdingBp)) / 10_000n
@@ -89,7 +91,8 @@ export class Settling {
     const isNew = transfer !== undefined && before?.transfer === undefined
     const totals = this.#totals.get(payee) ?? emptyTotals
     const due = amount * 10_000n
-    const settlement = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now(), transfer }
+    const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
+    const settlement = { ...about, transfer, shownUnder: isNew ? restored.shownUnder : undefined }
     const { operations, done } = this.#put(
       settlement,
       isNew ? { due: totals.due + due, paid: totals.paid + amount } : undefined,

@@ -8,6 +8,7 @@ import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { createAmount } from '../../proto/money.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
@@ -156,6 +157,55 @@ it('does not call a token consumed that only an unsigned payment has used', asyn
     ]),
   )
   expect(await tokenStates(auditor, user.key, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unsure' })
+})
+
+it.for([
+  ['with its transfer', 50_000n],
+  ['alone', undefined],
+] as const)(
+  'pays nothing after the revocation for a thief’s approval that a vendor had shown %s',
+  async ([, amount]) => {
+    const world = await AuditorWorld.start(1n)
+    onTestFinished(() => world.close())
+    const store = kept(createMemoryDatabase())
+    const robbed = await world.auditor({ withholding: 0 }, store)
+    const user = await world.user(2)
+    const payment = world.pay(user, user.tokens.map(altered))
+    const { network, fingerprint: signer, key } = robbed.home
+    const heading = { network, signer, payload: world.digest(payment), time: Date.now() }
+    const payee = world.vendor.key.publicKey
+    const approval = signStatement({ kind: 'authorization', ...heading, answer: 'approved', reason: '', block: 0 }, key)
+    const transfer = amount && signStatement({ kind: 'transfer', ...heading, bank: 'bank', payee, amount }, key)
+    const shown = {
+      authorization: statementToJson(approval),
+      transfer: transfer ? statementToJson(transfer) : undefined,
+    }
+    await robbed.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
+    await robbed.flush()
+    await robbed.close()
+
+    const auditor = await world.auditorAt(await rekey(world, robbed.home), store)
+    world.onClose(() => auditor.close())
+    await until(() => world.bank.home.members.certificate(auditor.home.fingerprint))
+    await world.bank.deposit(world.bank.accountOf(auditor.home.certificate), createAmount(100_000n), 'later income')
+    await auditor.flush()
+    expect([world.bank.account(toHex(payee)).balance, auditor.outbox.openTransfers().length]).toEqual([0n, 1])
+  },
+)
+
+it.for([
+  ['names another auditor', { details: { auditor: 'auditor-2' } }],
+  ['is dated years ahead', { time: Date.now() + 1e12 }],
+] as const)('signs no block for a payment that %s, because of a thief’s transfer of nothing', async ([, how]) => {
+  let payment!: ReturnType<AuditorWorld['pay']>
+  const { world, user, auditor } = await afterTheft({}, (world, user, transfer) => {
+    payment = world.pay(user, user.tokens, how)
+    return transfer(world.digest(payment))
+  })
+  const presentation = signStatement({ ...world.presentation(payment).statement, auditor: 'auditor' }, world.vendor.key)
+  await auditor.intake.present({ ...world.presented(user, payment), presentation }, world.vendor.certificate)
+  await auditor.flush()
+  expect(auditor.context.store.block(user.key, 1)).toBeUndefined()
 })
 
 it('pays nobody for the thief’s block with tokens of a bank that it does not accept', async () => {
