@@ -141,7 +141,8 @@ describe('frames on a link', () => {
     const setting = await setUp()
     const { evil, honest, decide, net } = setting
     await decide()
-    const view = Number(honest[0]!.status().view)
+    // an empty block may follow the decided one, and votes of a final view are dropped unchecked
+    const view = Number(honest[0]!.status().view) + 2
     const ballot = { kind: 'notarize' as const, view, digest: 'ab'.repeat(32), outcome: 'cd'.repeat(32) }
     const foreign = encodeVote(signVote('ef'.repeat(32), ballot, 3, keyOf('v3')))
     const certificate = (bytes: Uint8Array) => ({ type: 'certificate' as const, bytes })
