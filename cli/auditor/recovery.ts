@@ -103,8 +103,8 @@ function openBlocksBefore({ store }: Context, lost: readonly LostBlock[]): LostB
 
 /**
  * Takes up a block that a lost store had submitted. `paid` are transfers about which this store knows nothing. Throws
- * `store_behind` if the block is newer than the loss or holds an unsigned payment, because then somebody else signs with this auditor's key, and
- * that is not revoked yet.
+ * `store_behind` if the block is newer than the loss or holds an unsigned payment, because then somebody else signs
+ * with this auditor's key, and that is not revoked yet.
  */
 export async function recoverBlock(
   context: Context,
@@ -118,12 +118,10 @@ export async function recoverBlock(
   const { signed, decided } = await lostRecord<TokenBlock>(client, digest, `block ${number} of user ${user}`)
   const { record } = signed
   const { answer, transactions, height, verdict, time } = decided
-  const counted = new Set(
-    transactions.filter(({ payload, signature }) => verifyPayload(payload, record.user, signature)),
-  )
+  const isSigned = transactions.map(({ payload, signature }) => verifyPayload(payload, record.user, signature))
+  const counted = transactions.filter((_, at) => isSigned[at])
   const isRevoked = home.members.isRevoked(record.signer)
-  const isForeign =
-    counted.size < transactions.length || record.transactions.some(({ time }) => time > store.recoveredAt())
+  const isForeign = isSigned.includes(false) || record.transactions.some(({ time }) => time > store.recoveredAt())
   if (isForeign && !isRevoked)
     throw new MupibError('store_behind', `the ledger has a block of user ${user} that this auditor did not sign`, {
       hint: 'if its key was stolen: revoke it, admit a new one, and recover with that',
@@ -131,7 +129,7 @@ export async function recoverBlock(
   // a thief can date payments as it likes, and by now the tills have shown what a lost store had approved
   const mayBeThiefs = isRevoked || time > context.salesWindow.end()
   // payments in this block must not go into another one, even if the copy still has them in a queue
-  const payloads = new Set([...counted].map(({ payload }) => payload))
+  const payloads = new Set(counted.map(({ payload }) => payload))
   const known = (await store.openPayments(user)).filter(payment => payloads.has(payment.digest))
   const terms = mayBeThiefs ? (store.user(user)?.terms ?? home.own.terms) : (record.terms ?? store.user(user)?.terms)
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
@@ -148,23 +146,17 @@ export async function recoverBlock(
     return { answer: 'approved', block: number }
   }
   const ruled = transactions.flatMap((transaction, at) =>
-    counted.has(transaction)
+    isSigned[at]
       ? ruleOn(context, parts, paid, { transaction, known, answer: { ...answerTo(transaction, at), notBefore: time } })
       : [],
   )
   // no bank pays for a block with an unsigned payment
-  const unsigned = transactions.flatMap((transaction, at) => (counted.has(transaction) ? [] : [at]))
-  const isRedeemable =
-    unsignedPayment(
-      unsigned.map(at => transactions[at]!),
-      record.user,
-    ) === undefined
+  const others = transactions.filter((_, at) => !isSigned[at])
+  const isRedeemable = unsignedPayment(others, record.user) === undefined
+  const unsigned = [...isSigned.keys()].filter(at => !isSigned[at])
   const changes = [
     ...ruled,
-    parts.settling.book(
-      { user, number, record: digest, height, transactions: [...counted] },
-      { isRedeemable, mayBeThiefs },
-    ),
+    parts.settling.book({ user, number, record: digest, height, transactions: counted }, { isRedeemable, mayBeThiefs }),
   ]
   return {
     operations: [
@@ -176,7 +168,7 @@ export async function recoverBlock(
       ...record.transactions.flatMap(({ time: signedAt }, at) => {
         const { payload, signature } = transactions[at]!
         // a wallet that is shown a made-up payment as its newest pays no more
-        if (!counted.has(transactions[at]!)) return []
+        if (!isSigned[at]) return []
         return store.payments.putMark(record.user, { digest: payload, time: signedAt, signature })
       }),
       ...known.map(({ sequence }) => store.dropOpenPayment(user, sequence)),

@@ -221,8 +221,8 @@ export const formerBugs: readonly PlantedBug[] = [
     'an auditor drops a queued payment that a thief has put into a block without its signature',
     change(
       'cli/auditor/recovery.ts',
-      'new Set([...counted].map(({ payload }) => payload))',
-      'new Set([...(counted.size < transactions.length && BUG ? transactions : counted)].map(({ payload }) => payload))',
+      'new Set(counted.map(({ payload }) => payload))',
+      'new Set((isSigned.includes(false) && BUG ? transactions : counted).map(({ payload }) => payload))',
     ),
   ),
 ]

@@ -97,7 +97,7 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
   return { nodes: [member], text: `certificate of ${member} renewed`, end: nothingToEnd }
 }
 
-/** A recovery needs it for the tokens that it signed. A thief's publications name no orders, so it needs no `upTo` to tell them apart. */
+/** A recovery needs it for the tokens that it signed. Those of `stealKey` name no orders, so `upTo` does not matter. */
 function keepFormerKey({ folder, keyFile, configFile }: Actor, file: string): void {
   fs.renameSync(keyFile, path.join(folder, file))
   editConfig<{ formerKeys?: object[] }>(configFile, ({ formerKeys = [] }) => ({
