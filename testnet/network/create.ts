@@ -28,7 +28,7 @@ import {
   writeJson,
   writeNetworkFile,
 } from './folders.ts'
-import { checkPorts, type Ports, portsFrom } from './ports.ts'
+import { checkPorts, type Listening, type Ports, portsFrom } from './ports.ts'
 
 export interface NetworkOptions {
   /** Names of the validators; their order is that of genesis. */
@@ -210,12 +210,6 @@ export function writeParty(folder: string, party: Party): void {
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
   if (party.seed) writeKeyFile(path.join(folder, 'key.json'), party.seed)
   writeAtomic(path.join(folder, 'certificate.pem'), certificateToPem(party.certificate))
-}
-
-/** Where a process listens, as its config.json says it. */
-export interface Listening {
-  readonly listen?: readonly string[]
-  readonly http: { readonly host: string; readonly port: number }
 }
 
 /** config.json of a process whose genesis, peers and services lie at the given relative path. */

@@ -3,7 +3,6 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
 import { checkFree } from '../../cli/shared/output-paths.ts'
-import type { RunInfo } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { reapAbandoned } from '../shared/scratch.ts'
 import { openAccounts } from './accounts.ts'
@@ -20,7 +19,7 @@ import {
   portsFileOf,
   writeJson,
 } from './folders.ts'
-import { readLinkPorts, renewPorts } from './ports.ts'
+import { keepPorts, readLinkPorts, renewPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 import { killStrays } from './strays.ts'
@@ -161,19 +160,9 @@ function checkSameOptions(network: NetworkFiles, options: UpOptions): void {
 interface ConfigFile {
   trust?: { w0?: number; model?: string }
   withholding?: number
-  listen?: string[]
-  http: { host: string; port: number }
 }
 
 const readConfigFile = (actor: Actor): ConfigFile => readJson(actor.configFile, 'bad_config') as ConfigFile
-
-/** Keeps the ports that a process was given, so that a restart has them again. */
-function keepPorts(actor: Actor, run: RunInfo): void {
-  const config = readConfigFile(actor)
-  const http = { ...config.http, port: Number(new URL(run.http).port) }
-  const own = run.multiaddrs.map(multiaddr => multiaddr.replace(/\/p2p\/.*$/, ''))
-  writeJson(actor.configFile, actor.kind === 'validator' ? { ...config, listen: own, http } : { ...config, http })
-}
 
 /** Runs a task for each item, at most `width` at a time; the first failure is thrown when the running ones are through. */
 async function forEachOf<T>(items: readonly T[], width: number, task: (item: T) => Promise<void>): Promise<void> {

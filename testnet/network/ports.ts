@@ -2,6 +2,7 @@
 import * as net from 'node:net'
 import * as path from 'node:path'
 import { readJson, statOf } from '../../cli/shared/files.ts'
+import type { RunInfo } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Actor, editConfig, type NetworkFiles, peersFileBehindRelay, portsFileOf, writeJson } from './folders.ts'
 import type { LinkPorts } from './relay/relay.ts'
@@ -69,7 +70,8 @@ export async function checkPorts(ports: ReadonlyMap<string, Ports>): Promise<voi
   }
 }
 
-interface Listening {
+/** Where a process listens, as its config.json says it. */
+export interface Listening {
   readonly listen?: readonly string[]
   readonly http: { readonly host: string; readonly port: number }
 }
@@ -80,6 +82,15 @@ function portsOf(actor: Actor): Ports {
   const { listen, http } = readJson(actor.configFile, 'bad_config') as Listening
   const links = actor.kind === 'relay' ? { links: readLinkPorts(portsFileOf(actor)) } : {}
   return { node: Number(listen?.[0]?.match(tcpPort)?.[0] ?? 0), http: http.port, ...links }
+}
+
+/** Keeps the ports that a process was given, so that a restart has them again. */
+export function keepPorts(actor: Actor, run: RunInfo): void {
+  const listen = run.multiaddrs.map(multiaddr => multiaddr.replace(/\/p2p\/.*$/, ''))
+  editConfig<Listening>(actor.configFile, ({ http }) => ({
+    ...(actor.kind === 'validator' && { listen }),
+    http: { ...http, port: Number(new URL(run.http).port) },
+  }))
 }
 
 function writePorts(network: NetworkFiles, ports: ReadonlyMap<string, Ports>): void {
