@@ -1,0 +1,203 @@
+// What some seeds add to a drawn schedule: rarer troubles of parties, which need other times and rule out some faults.
+import { pauses } from '../../cli/vendor/retries.ts'
+import { Random } from '../../consensus/random.ts'
+import { changesCertificate, type Fault, type Manifest, thiefTricks } from '../experiments/manifest.ts'
+
+/** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
+const twists = [
+  { isOf: (seed: number) => seed % 10 === 9, stream: 80, add: withPeople },
+  { isOf: (seed: number) => seed % 10 === 8, stream: 81, add: withPartings },
+  { isOf: (seed: number) => seed % 20 === 15, stream: 85, add: withLosses },
+  { isOf: (seed: number) => seed % 10 === 0, stream: 83, add: withRestores },
+  { isOf: (seed: number) => seed % 10 === 7, stream: 82, add: withExpiry },
+  { isOf: (seed: number) => seed % 10 === 2, stream: 84, add: withTwoBanks },
+]
+
+/** From this seed on, every schedule has two twists. */
+const mixedFrom = 1_000_000
+
+/** Returns the seed's own twist, if it has one, and from `mixedFrom` on drawn ones up to two; in the order of the list. */
+function twistsOf(seed: number): typeof twists {
+  const own = twists.filter(({ isOf }) => isOf(seed))
+  if (seed < mixedFrom) return own
+  const others = new Random(seed).fork(86).shuffle(twists.filter(twist => !own.includes(twist)))
+  return [...own, ...others].slice(0, 2).toSorted((a, b) => twists.indexOf(a) - twists.indexOf(b))
+}
+
+const isSlowRun = ({ load }: Manifest): boolean => load.deadline > 8_000
+
+/** When a fault happens that is over at once. */
+export const once = { lasts: undefined, every: undefined }
+
+/** Returns when a fault begins, and how long it lasts: for a moment, for some payments, or until the faults end. */
+const drawStretch = (random: Random, { phases }: Manifest): Pick<Fault, 'at' | 'lasts' | 'every'> => ({
+  at: random.below(phases.faults >> 1),
+  ...random.pick([once, { lasts: 300, every: undefined }, { lasts: 250, every: 600 }]),
+})
+
+/** Users go back to a backup, or to and fro between auditors. Whoever has lost a store is through with waiting before the run ends. */
+function withRestores(random: Random, manifest: Manifest): Manifest {
+  const { network, load, phases, faults } = manifest
+  // a restored wallet needs a bank and an auditor that are there in the end, and a copy an open wallet
+  if (faults.some(({ action }) => ['revoke', 'remove', 'oldWallet', 'join'].includes(action)) || isSlowRun(manifest))
+    return manifest
+  const deadline = Math.min(load.deadline, 3_000)
+  const action = network.auditors > 1 && random.chance(0.3) ? 'changeAuditor' : 'restoreWallets'
+  const stretch = drawStretch(random, manifest)
+  const isOld = faults.some(({ action }) => action === 'oldSnapshot')
+  const when = { at: random.below(phases.faults), lasts: 800, every: undefined }
+  const losses: Fault[] =
+    !isOld && random.chance(0.3) ? [{ ...when, action: 'wipe', nodes: ['auditor'], rejoin: true }] : []
+  // what a till has not brought back by then is the auditor's loss
+  const paymentTime = isOld || losses.length > 0 ? 3 * pauses.capMs : deadline
+  return {
+    ...manifest,
+    network: { ...network, paymentTime },
+    load: { ...load, deadline },
+    phases: { ...phases, settle: deadline + 1_000 },
+    faults: [...faults, { ...stretch, action }, ...losses],
+  }
+}
+
+/** Gives tills time to bring back what a recovered party lacks, and users time to hear of it before the run ends. */
+function withTimeToRecover(manifest: Manifest): Manifest {
+  const { network, load, phases } = manifest
+  const deadline = Math.min(load.deadline, 3_000)
+  return {
+    ...manifest,
+    network: { ...network, paymentTime: 3 * pauses.capMs },
+    load: { ...load, deadline },
+    phases: { ...phases, settle: deadline + 1_000 },
+  }
+}
+
+/** Two parties lose their stores, at once or one after the other, or one loses it twice. */
+function withLosses(random: Random, manifest: Manifest): Manifest {
+  const { network, phases } = manifest
+  const others = manifest.faults.filter(({ action }) => action !== 'oldWallet' && action !== 'oldSnapshot')
+  if (others.some(({ action }) => ['revoke', 'join'].includes(action)) || isSlowRun(manifest)) return manifest
+  const parties = ['bank', 'auditor', network.auditors > 1 ? 'auditor-2' : 'auditor', 'vendor-1']
+  const first = random.below(phases.faults)
+  const times = [first, random.pick([first, random.below(phases.faults)])]
+  const names = times.map(() => random.pick(parties))
+  // only a user would know of a sale that both auditor and till have lost
+  const isForgotten = names.includes('vendor-1') && names.some(name => name.startsWith('auditor'))
+  const losses = times.map((at, nth): Fault => {
+    const name = isForgotten && names[nth] === 'vendor-1' ? 'bank' : names[nth]!
+    // only its operator could tell an empty bank about deposits
+    const action = name !== 'bank' && random.chance(0.3) ? 'wipe' : 'oldSnapshot'
+    return { at, lasts: 800, every: undefined, action, nodes: [name], rejoin: true }
+  })
+  // copies are made halfway through the warm-up
+  const warmUp = random.pick([500, 2_000])
+  return withTimeToRecover({ ...manifest, phases: { ...phases, warmUp }, faults: [...others, ...losses] })
+}
+
+const isLossOf = (party: string, fault: Fault): boolean =>
+  (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
+
+/** A thief uses a member's key until it is replaced. */
+function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor'): Manifest {
+  const { phases } = manifest
+  if (changesCertificate(manifest.faults, member) || isSlowRun(manifest)) return manifest
+  // tills cannot bring back to a lost store what a revoked key had signed
+  const others = manifest.faults.filter(fault => fault.action !== 'oldWallet' && !isLossOf(member, fault))
+  const when = {
+    at: random.below(phases.faults >> 1),
+    lasts: random.pick([400, 1_000, phases.faults]),
+    every: undefined,
+  }
+  const tricks = random.shuffle([...thiefTricks]).slice(random.below(thiefTricks.length))
+  return withTimeToRecover({ ...manifest, faults: [...others, { ...when, action: 'stealKey', member, tricks }] })
+}
+
+/** Faults of the bank hit either of two, and most of the time somebody goes to and fro between them. */
+function withTwoBanks(random: Random, manifest: Manifest): Manifest {
+  const { network, load } = manifest
+  const hit = random.pick(['bank', 'bank-2'])
+  // wherever a fault names the bank
+  const faults: Fault[] = JSON.parse(JSON.stringify(manifest.faults), (_, value) => (value === 'bank' ? hit : value))
+  const party = random.pick(['users', 'users', 'auditor', load.channels ? 'till' : 'vendor-1'])
+  // a restored wallet looks for its later orders only at the bank that it names
+  const isRestored = party === 'users' && faults.some(({ action }) => action === 'restoreWallets')
+  if (!faults.some(({ action }) => action === 'oldWallet') && random.chance(0.7) && !isRestored)
+    faults.push({ ...drawStretch(random, manifest), action: 'changeBank', party })
+  return { ...manifest, network: { ...network, banks: 2 }, faults }
+}
+
+/** Several clients have channels at once, and one may die again and again. The till's line comes and goes. */
+function withCrowd(random: Random, manifest: Manifest): Manifest {
+  const { load, faults } = manifest
+  if (!load.channels || isSlowRun(manifest)) return manifest
+  const channels = { ...load.channels, count: random.between(3, 6) }
+  const flaky = { at: random.below(400), lasts: random.pick([200, 300]), every: 500, rate: random.pick([0.3, 0.5]) }
+  const added: Fault[] = [{ ...flaky, action: 'lostCalls', nodes: ['till'] }]
+  if (random.chance(0.5))
+    added.push({ at: random.below(400), lasts: 60, every: 700, action: 'killAtBoundary', nodes: ['client-2'] })
+  return { ...manifest, load: { ...load, channels }, faults: [...faults, ...added] }
+}
+
+/** Somebody's certificate expires in mid-load, and is renewed too late. */
+function withExpiry(random: Random, manifest: Manifest): Manifest {
+  const { load, phases, faults } = manifest
+  const member = random.pick(['bank', 'auditor', ...(load.channels ? ['till', 'client-1'] : ['vendor-1'])])
+  if (changesCertificate(faults, member)) return manifest
+  const at = random.below(500)
+  const renewedAt = at + random.between(2_500, 4_000)
+  const renewals: Fault[] = [
+    { ...once, at, action: 'renew', member, validFor: 2_000 },
+    { ...once, at: renewedAt, action: 'renew', member },
+  ]
+  const longer = { ...phases, faults: Math.max(phases.faults, renewedAt + 1) }
+  // a wallet believes no bank whose certificate has expired, so nobody could tell a copy that it lacks a return
+  const others = faults.filter(({ action }) => member !== 'bank' || action !== 'oldWallet')
+  return { ...manifest, phases: longer, faults: [...others, ...renewals] }
+}
+
+/** Wallets are interrupted again and again, and most second auditors are removed. */
+function withPartings(random: Random, manifest: Manifest): Manifest {
+  const { network, phases, faults } = manifest
+  const restarts: Fault = { ...once, at: random.below(200), every: random.pick([130, 450]), action: 'restartWallets' }
+  // these need an open wallet, or an auditor that can still start
+  if (faults.some(({ action }) => action === 'oldWallet')) return manifest
+  // each open payment becomes a return, and on slow links those would outlast the run
+  const stays =
+    isSlowRun(manifest) || network.auditors < 2 || changesCertificate(faults, 'auditor-2') || random.chance(0.3)
+  const removals: Fault[] = stays
+    ? []
+    : [{ ...once, at: random.below(phases.faults), action: 'remove', member: 'auditor-2' }]
+  return { ...manifest, faults: [...faults, restarts, ...removals] }
+}
+
+/** The certificate of a vendor or a user is renewed, revoked, replaced, or revoked and then replaced. */
+function withPeople(random: Random, manifest: Manifest): Manifest {
+  const { load, phases, faults } = manifest
+  const member = random.pick(load.channels ? ['till', 'client-1'] : ['vendor-1', 'user-1'])
+  const steps = random.pick([
+    ['revoke'],
+    // users of a load are no processes that could be started again, and channels belong to a key
+    ...(member === 'user-1' ? [] : [['renew'], ['renew', 'revoke']]),
+    ...(load.channels ? [] : [['admit'], ['revoke', 'admit']]),
+  ] as ('revoke' | 'renew' | 'admit')[][])
+  const times = steps.map(() => random.below(phases.faults)).sort((a, b) => a - b)
+  const changes = steps.map((action, at): Fault => ({ ...once, at: times[at]!, action, member }))
+  // long enough to see that nobody deals with a revoked party any more
+  const settle = steps.includes('revoke') ? 3_000 : phases.settle
+  // users wait long for a revoked vendor's receipts, and on slow links the returns that follow would outlast the run
+  const returns = member === 'vendor-1' && steps.at(-1) === 'revoke' && isSlowRun(manifest) ? 0 : load.returns
+  return { ...manifest, load: { ...load, returns }, phases: { ...phases, settle }, faults: [...faults, ...changes] }
+}
+
+/** Adds a seed's twists to its schedule. */
+export function withTwists(seed: number, plain: Manifest): Manifest {
+  const twisted = twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
+  // not one of the twists, because most schedules have no channels
+  if (seed % 20 === 1) return withCrowd(new Random(seed).fork(87), twisted)
+  if (seed % 20 === 11) return withTheft(new Random(seed).fork(88), twisted, seed % 60 === 51 ? 'bank' : 'auditor')
+  // unlike a till, a swindler does not show an auditor what its lost store had approved
+  const isLoss = (fault: Fault): boolean =>
+    fault.action === 'oldSnapshot' || (fault.action === 'wipe' && fault.nodes.includes('auditor'))
+  return seed % 10 === 6 && !twisted.faults.some(isLoss)
+    ? { ...twisted, load: { ...twisted.load, swindles: 0.3 } }
+    : twisted
+}
