@@ -29,6 +29,13 @@ import { trustFileJson } from './reports.ts'
 import { tokenStates } from './token-state.ts'
 import { TrustBook } from './trust-book.ts'
 
+/** Starts a world that ends with the test. */
+async function startWorld(money?: bigint): Promise<AuditorWorld> {
+  const world = await AuditorWorld.start(money)
+  onTestFinished(() => world.close())
+  return world
+}
+
 /** Revokes an auditor's key and gives it another. */
 async function rekey(world: AuditorWorld, { dir, fingerprint }: AuditorHome): Promise<AuditorHome> {
   const seed = seedOfName('next key')
@@ -41,8 +48,7 @@ async function rekey(world: AuditorWorld, { dir, fingerprint }: AuditorHome): Pr
 }
 
 it('pays only for what the tokens in the thief’s blocks bring, whatever their dates', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0, trust: { w0: 6 } }, store)
   const user = await world.user(3)
@@ -79,8 +85,7 @@ async function afterTheft(
   own: Record<string, unknown>,
   steal: (world: AuditorWorld, user: TestUser, transfer: (payload: string) => Promise<unknown>) => unknown,
 ) {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0, ...own }, store)
   const user = await world.user(2)
@@ -107,8 +112,7 @@ it('blames no bank for tokens that the thief has made up, and reconciles after a
 })
 
 it('is paid for a queued payment that the thief has put into a block without its signature', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0 }, store)
   const user = await world.user(2)
@@ -125,8 +129,7 @@ it('is paid for a queued payment that the thief has put into a block without its
 })
 
 it('stops at a backdated block with an unsigned payment, which no lost store of its own can have made', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const robbed = await world.auditor({})
   world.onClose(() => robbed.close())
   const user = await world.user(1)
@@ -136,8 +139,7 @@ it('stops at a backdated block with an unsigned payment, which no lost store of 
 })
 
 it('promises nothing for a backdated block that comes long after any loss of its store', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const robbed = await world.auditor({ trust: { w0: 6 } })
   world.onClose(() => robbed.close())
   const user = await world.user(1)
@@ -229,8 +231,7 @@ it('shows a wallet its own newest payment, not the thief’s with the same signa
 })
 
 it('does not start with a certificate before the ledger has it, and its bank takes no transfer under it', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const first = await world.auditor({})
   await first.close()
   const { certificate, key, network } = await identify(world.net, 'auditor', 'auditor', keyOf('auditor'))
@@ -254,8 +255,7 @@ it('does not start with a certificate before the ledger has it, and its bank tak
 })
 
 it('does not contradict an approval in a block of its own that it must take for a thief’s', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const robbed = await world.auditor({})
   const user = await world.user(1)
   const url = world.urlOf('bank')
@@ -274,8 +274,7 @@ it('does not contradict an approval in a block of its own that it must take for 
 })
 
 it('submits again by itself what the ledger refuses for the old key', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ trust: { w0: 3 } }, store)
   const user = await world.user(4)
@@ -292,8 +291,7 @@ it('submits again by itself what the ledger refuses for the old key', async () =
 })
 
 it('takes no orders from a key of its own that has expired, and neither does its bank', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const auditor = await world.auditor({})
   world.onClose(() => auditor.close())
   const { key, certificate } = await identify(world.net, 'auditor', 'auditor', keyOf('retired key'))
@@ -320,8 +318,7 @@ it('takes no orders from a key of its own that has expired, and neither does its
 })
 
 it('believes no reply in the name of its bank from a key that was never admitted', async () => {
-  const world = await AuditorWorld.start()
-  onTestFinished(() => world.close())
+  const world = await startWorld()
   const auditor = await world.auditor({})
   world.onClose(() => auditor.close())
   const user = await world.user(5)
