@@ -20,6 +20,7 @@ import { Channels } from './channels.ts'
 import { type AuditorHome, Context } from './context.ts'
 import { BankExposure } from './exposure.ts'
 import { Findings } from './findings.ts'
+import { FrozenTransfers } from './frozen-transfers.ts'
 import { Intake, waitMsMax } from './intake.ts'
 import { Outbox } from './outbox.ts'
 import { Queues } from './queues.ts'
@@ -76,11 +77,13 @@ export class Auditor {
   readonly channels: Channels
   readonly members: MemberBook
   readonly storeCheck: StoreCheck
+  readonly frozen: FrozenTransfers
   readonly #parts: Parts
 
   private constructor(parts: Parts) {
     this.#parts = parts
     this.storeCheck = new StoreCheck(parts.context, parts.checks)
+    this.frozen = new FrozenTransfers(parts.context, parts.outbox, parts.settling)
     this.home = parts.context.home
     this.context = parts.context
     this.checks = parts.checks

@@ -1,7 +1,8 @@
-// The command `auditor books`.
+// The commands `auditor books` and `auditor frozen`.
 import { MupibError } from '../../proto/errors.ts'
 import { type Json, pairs, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
+import type { Ruling } from './frozen-transfers.ts'
 import { withAuditor } from './lazy.ts'
 import type { Reconciled } from './reconcile.ts'
 
@@ -82,3 +83,45 @@ export function addBooks(auditor: Command): void {
       throw new MupibError('refused', `${failed.length} of ${reconciled.checks.length} checks do not hold`)
     })
 }
+
+/** Adds `auditor frozen` with its subcommands. */
+export function addFrozen(auditor: Command): void {
+  const frozen = auditor
+    .command('frozen')
+    .description('transfers that wait for the operator, because a thief of a revoked key may have signed them')
+  frozen
+    .command('list')
+    .description('list them, with what the tokens of each payment have brought')
+    .examples('mupib auditor frozen list')
+    .does(async output => {
+      await withAuditor(output, async operations => {
+        output.result(await operations.frozen(), rows =>
+          table(rows, [
+            { head: 'payment', cell: row => String(row.payment) },
+            { head: 'vendor', cell: row => String(row.vendor) },
+            { head: 'amount', cell: row => String(row.amount), right: true },
+            { head: 'received', cell: row => String(row.received ?? '-'), right: true },
+          ]),
+        )
+      })
+    })
+  const ruling = (name: Ruling, description: string): void => {
+    frozen
+      .command(`${name} <payment>`)
+      .description(description)
+      .examples(`mupib auditor frozen ${name} 5d1e…(64 hex characters)`)
+      .does(async (output, payment: string) => {
+        await withAuditor(output, async operations => {
+          output.result(await operations.unfreeze(payment, name), ({ ruled }) => ruledTexts[ruled])
+        })
+      })
+  }
+  ruling('pay', 'send one to the bank after all')
+  ruling('cancel', 'take one out of the books for good, unless the bank has paid it')
+}
+
+const ruledTexts = {
+  released: 'released: it is sent to the bank like any other transfer',
+  cancelled: 'cancelled: the vendor is due nothing for this payment',
+  paid_already: 'not cancelled: the bank had paid it already, so it stays in the books',
+} as const

@@ -1,7 +1,7 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
 import { type Json, type Output, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
-import { addBooks } from './books-commands.ts'
+import { addBooks, addFrozen } from './books-commands.ts'
 import { withAuditor } from './lazy.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
 
@@ -24,6 +24,7 @@ export function addAuditorCommands(program: Command): void {
   addRisk(auditor)
   addLists(auditor)
   addBooks(auditor)
+  addFrozen(auditor)
   addProof(auditor)
   addPayload(auditor)
 }
@@ -65,8 +66,9 @@ function addSubmit(auditor: Command): void {
 /** Lists the orders that banks have not carried out, with the reason. */
 function outboxPairs(outbox: Json): [string, string][] {
   return ['transfers', 'redemptions'].map(kind => {
-    const { open, lastFailure } = outbox[kind] as Json
-    return [`open ${kind}`, lastFailure ? `${open} (${lastFailure})` : String(open)]
+    const { open, lastFailure, frozen } = outbox[kind] as Json
+    const reasons = [lastFailure, frozen && `${frozen} frozen: see "mupib auditor frozen list"`].filter(Boolean)
+    return [`open ${kind}`, reasons.length > 0 ? `${open} (${reasons.join('; ')})` : String(open)]
   })
 }
 

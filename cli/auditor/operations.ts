@@ -19,6 +19,7 @@ import type { Auditor } from './auditor.ts'
 import type { SignedAuthorization } from './authorizations.ts'
 import type { AuditorHome } from './context.ts'
 import { presentedMaterial } from './findings.ts'
+import type { Ruling } from './frozen-transfers.ts'
 import { openAuditorHome } from './home.ts'
 import type { Presented } from './payment-store.ts'
 
@@ -108,6 +109,11 @@ export async function auditorOperations(auditor: Auditor) {
       plain({ users: await reports.riskJson(auditor), banks: reports.bankRiskJson(auditor) }),
     riskOf: async (user: string) => plain(await reports.userRiskJson(auditor, people.keyOf(user))),
     books: async () => plain(await reports.booksJson(auditor)),
+    frozen: async (): Promise<Json[]> => plain(await auditor.frozen.list()),
+    unfreeze: async (payment: string, ruling: Ruling) => ({
+      payment,
+      ruled: await auditor.frozen.rule(checkDigest(payment), ruling),
+    }),
     audit: (at: AuditPosition) => auditPage(auditor, at),
     /** Returns a payment as stored, for a dispute. */
     payload: async (digest: string) => presentedMaterial(intake.kept(checkDigest(digest))),
@@ -135,6 +141,8 @@ function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
     risk: () => call('GET', '/risk'),
     riskOf: user => call('GET', `/risk/${encodeURIComponent(user)}`),
     books: () => call('GET', '/books'),
+    frozen: () => call('GET', '/frozen'),
+    unfreeze: (payment, ruling) => call('POST', `/frozen/${checkDigest(payment)}/${ruling}`, {}),
     audit: at => call('POST', '/audit', at),
     payload: digest => call('GET', `/payloads/${checkDigest(digest)}`),
     proof: (serial, payload) => call('GET', `/proofs/${encodeURIComponent(serial)}${query('payload', payload)}`),

@@ -20,9 +20,10 @@ import { partsOf, sendParts } from '../shared/parts.ts'
 import { countTextMax } from '../shared/schemas.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { clockSkewMsMax } from '../shared/signed-http.ts'
-import type { Context } from './context.ts'
+import type { Change, Context } from './context.ts'
 import type { BankExposure } from './exposure.ts'
 import type { OpenRedemption, Settlement } from './money-store.ts'
+import { hasPaid } from './paid-transfers.ts'
 import type { Sender } from './settling.ts'
 import { type Done, retry, Workers } from './worker.ts'
 
@@ -149,8 +150,33 @@ export class Outbox implements Sender {
     return this.#redemptions.open()
   }
 
+  /** Returns the open transfers that are not sent (frozen-transfers.ts). */
+  frozen(): Settlement[] {
+    return this.openTransfers().filter(settlement => this.#isFrozen(settlement))
+  }
+
+  /** A thief could otherwise order more than the account holds, and be paid after the revocation. */
+  #isFrozen({ shownUnder }: Settlement): boolean {
+    return shownUnder !== undefined && this.#context.home.members.isRevoked(shownUnder)
+  }
+
+  /** Asks its bank whether it has paid for the payment of an open transfer. Throws what asking throws. */
+  async isPaid({ payload, transfer }: Settlement): Promise<boolean> {
+    const { bank } = transfer!.statement
+    // it may have been on its way when the key was revoked
+    await this.#transfers.of(bank).settled()
+    return hasPaid(this.#caller, this.#context.home, bank, payload)
+  }
+
+  /** Ends a frozen transfer without sending it; undefined if it is not open any more. */
+  takeOut(settlement: Settlement): Change | undefined {
+    const number = this.#transfers.of(settlement.transfer!.statement.bank).remove(settlement)
+    return number === undefined ? undefined : { operations: [this.#context.money.dropOpenTransfer(number)] }
+  }
+
   status(): Record<string, unknown> {
-    return { transfers: this.#transfers.status(), redemptions: this.#redemptions.status() }
+    const transfers = { ...this.#transfers.status(), frozen: this.frozen().length }
+    return { transfers, redemptions: this.#redemptions.status() }
   }
 
   /**
@@ -195,9 +221,7 @@ export class Outbox implements Sender {
     const tried = new Set<string>()
     const [first, later]: [OpenTransfer[], OpenTransfer[]] = [[], []]
     for (const item of items) {
-      const [, { shownUnder }] = item
-      // a thief could otherwise order more than the account holds, and be paid after the revocation
-      if (shownUnder && this.#context.home.members.isRevoked(shownUnder)) continue
+      if (this.#isFrozen(item[1])) continue
       const payee = payeeOf(item)
       if (tried.has(payee)) later.push(item)
       else first.push(item)

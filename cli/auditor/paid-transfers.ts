@@ -2,6 +2,7 @@
 // auditor's store is lost.
 
 import { MupibError } from '../../proto/errors.ts'
+import type { Digest } from '../../proto/hash.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import { readAuditorStatement, statementFromJson } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
@@ -41,6 +42,12 @@ export async function* paidTransfers(caller: CallerIdentity, home: AuditorHome, 
       yield transfer
     }
   }
+}
+
+/** Returns whether the bank has carried out one for this payment. Throws the same. */
+export async function hasPaid(caller: CallerIdentity, home: AuditorHome, bank: string, payment: Digest) {
+  const paid = await ask(caller, home, bank, `?payment=${payment}`)
+  return paid.some(({ statement }) => statement.payload === payment)
 }
 
 /** The last few that were carried out, of those signed before a time (milliseconds since 1970). Throws the same. */

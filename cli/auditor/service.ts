@@ -136,6 +136,9 @@ function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperation
   server.get('/risk', operatorScan, () => operations.risk())
   server.get<ByUser>('/risk/:user', request => operations.riskOf(request.params.user))
   server.get('/books', operatorScan, () => operations.books())
+  server.get('/frozen', operatorScan, () => operations.frozen())
+  for (const ruling of ['pay', 'cancel'] as const)
+    server.post<ByDigest>(`/frozen/:digest/${ruling}`, request => operations.unfreeze(request.params.digest, ruling))
   server.post('/audit', operatorScan, request => operations.audit(auditPositionOf(request.body)))
   server.get<{ Params: { serial: string }; Querystring: { payload?: string } }>('/proofs/:serial', request =>
     operations.proof(request.params.serial, request.query.payload),

@@ -9,7 +9,7 @@ import { decodeRecordVerdict, type TokenVerdict, type TransactionVerdict } from 
 import { partsOf } from '../shared/parts.ts'
 import type { Change, Context } from './context.ts'
 import { type BankExposure, isBanksFault, type Worth } from './exposure.ts'
-import type { MoneyStore, OpenRedemption, Settlement, VendorShare } from './money-store.ts'
+import type { BlockOf, MoneyStore, OpenRedemption, Settlement, VendorShare } from './money-store.ts'
 import { blockRisk } from './risk.ts'
 import type { OpenPayment } from './rules.ts'
 import { blockBooks, type DecidedPayment, emptyTotals, settlePayment, type VendorTotals } from './settlement.ts'
@@ -93,21 +93,29 @@ export class Settling {
     const due = amount * 10_000n
     const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
     const settlement = { ...about, transfer, shownUnder: isNew ? restored.shownUnder : undefined }
-    const { operations, done } = this.#put(
+    const { operations, done } = this.#putLate(
       settlement,
       isNew ? { due: totals.due + due, paid: totals.paid + amount } : undefined,
       isNew && !isPaid,
     )
     const paid =
       isNew && isPaid ? [this.#context.money.putTransferred(payload, transfer.statement.bank, Date.now())] : []
-    return {
-      operations: [...operations, ...paid],
-      done: () => {
-        // its block may be booked already, or never be
-        if (this.#recent.get(payload) === settlement) this.#recent.delete(payload)
-        done?.()
-      },
-    }
+    return { operations: [...operations, ...paid], done }
+  }
+
+  /** Orders a frozen transfer again, as one that the auditor stands by. */
+  release(frozen: Settlement): Change {
+    return this.#putLate({ ...frozen, shownUnder: undefined }, undefined, true)
+  }
+
+  /** Takes a frozen transfer out of the books, and of those of these blocks. The vendor is due nothing for the payment. */
+  cancel(frozen: Settlement, blocks: readonly BlockOf[]): Change {
+    const { due, paid } = this.#totals.get(frozen.vendor)!
+    const totals = { due: due - frozen.due, paid: paid - frozen.transfer!.statement.amount }
+    const unpaid = { ...frozen, due: 0n, transfer: undefined, shownUnder: undefined }
+    const { operations, done } = this.#putLate(unpaid, totals, false)
+    const stale = blocks.map(({ user, number }) => this.#context.money.putStaleBooks(user, number, true))
+    return { operations: [...operations, ...stale], done }
   }
 
   /** Returns whether a lost store had settled the payment and its vendor has not presented it again yet. */
@@ -140,6 +148,18 @@ export class Settling {
     const number = this.#sender.next('transfer')
     operations.push(money.putOpenTransfer(number, payload))
     return { operations, done: () => this.#sender.addTransfer(number, settlement) }
+  }
+
+  /** Does the same for a payment whose block may be booked already, or never be. */
+  #putLate(settlement: Settlement, totals: VendorTotals | undefined, isOpen: boolean): Required<Change> {
+    const { operations, done } = this.#put(settlement, totals, isOpen)
+    return {
+      operations,
+      done: () => {
+        if (this.#recent.get(settlement.payload) === settlement) this.#recent.delete(settlement.payload)
+        done?.()
+      },
+    }
   }
 
   /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. */
@@ -207,11 +227,16 @@ export class Settling {
     return this.#context.money.putBlockBooks(user, number, books)
   }
 
-  #decidedPayment({ worth, transfer }: Settlement, { tokens }: TransactionVerdict): DecidedPayment {
+  #decidedPayment({ worth, transfer }: Settlement, verdict: TransactionVerdict): DecidedPayment {
+    return { worth, consumed: this.consumedIn(verdict), transfer: transfer?.statement.amount ?? 0n }
+  }
+
+  /** Returns the value of the tokens that the ledger has consumed in a payment, in minor units. */
+  consumedIn({ tokens }: TransactionVerdict): bigint {
     let consumed = 0n
     for (const { bank, use } of tokens)
       if (use === 'consumed') consumed += this.#context.home.members.bankOf(bank)?.tokenValue ?? 0n
-    return { worth, consumed, transfer: transfer?.statement.amount ?? 0n }
+    return consumed
   }
 
   #risksOf({ withholdingBp }: Settlement, { tokens }: TransactionVerdict) {

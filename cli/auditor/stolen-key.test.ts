@@ -9,23 +9,25 @@ import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
-import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { type SignedStatement, signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import type { Output } from '../shared/output.ts'
 import { readSignedParts } from '../shared/payment.ts'
+import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { altered } from '../testing/homes.ts'
+import { run } from '../testing/in-process.ts'
 import { kept } from '../testing/stores.ts'
 import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
 import { othersBooks } from './others-books.ts'
-import { trustFileJson } from './reports.ts'
+import { booksJson, trustFileJson } from './reports.ts'
 import { tokenStates } from './token-state.ts'
 import { TrustBook } from './trust-book.ts'
 
@@ -161,39 +163,96 @@ it('does not call a token consumed that only an unsigned payment has used', asyn
   expect(await tokenStates(auditor, user.key, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unsure' })
 })
 
+/**
+ * A vendor shows an auditor that has no money an approval that its store lacks, for two tokens. Then the key is revoked,
+ * and money arrives.
+ */
+async function afterShowing({ amount, isGenuine = false }: { amount?: bigint | undefined; isGenuine?: boolean }) {
+  const world = await startWorld(1n)
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(2)
+  const payment = world.pay(user, isGenuine ? user.tokens : user.tokens.map(altered))
+  const digest = world.digest(payment)
+  const { network, fingerprint: signer, key } = robbed.home
+  const heading = { network, signer, payload: digest, time: Date.now() }
+  const payee = world.vendor.key.publicKey
+  const approval = signStatement({ kind: 'authorization', ...heading, answer: 'approved', reason: '', block: 0 }, key)
+  const transfer = amount && signStatement({ kind: 'transfer', ...heading, bank: 'bank', payee, amount }, key)
+  const shown = { authorization: statementToJson(approval), transfer: transfer ? statementToJson(transfer) : undefined }
+  const presented = { ...world.presented(user, payment), shown }
+  await robbed.intake.present(presented, world.vendor.certificate)
+  await robbed.flush()
+  await robbed.close()
+
+  const home = await rekey(world, robbed.home)
+  const start = async () => {
+    const auditor = await world.auditorAt(home, store)
+    world.onClose(() => auditor.close())
+    return auditor
+  }
+  const auditor = await start()
+  await until(() => world.bank.home.members.certificate(home.fingerprint))
+  await world.bank.deposit(world.bank.accountOf(home.certificate), createAmount(100_000n), 'later income')
+  await auditor.flush()
+  const received = (): bigint => world.bank.account(toHex(payee)).balance
+  return { world, auditor, start, digest, presented, transfer, received }
+}
+
 it.for([
   ['with its transfer', 50_000n],
   ['alone', undefined],
 ] as const)(
   'pays nothing after the revocation for a thief’s approval that a vendor had shown %s',
   async ([, amount]) => {
-    const world = await AuditorWorld.start(1n)
-    onTestFinished(() => world.close())
-    const store = kept(createMemoryDatabase())
-    const robbed = await world.auditor({ withholding: 0 }, store)
-    const user = await world.user(2)
-    const payment = world.pay(user, user.tokens.map(altered))
-    const { network, fingerprint: signer, key } = robbed.home
-    const heading = { network, signer, payload: world.digest(payment), time: Date.now() }
-    const payee = world.vendor.key.publicKey
-    const approval = signStatement({ kind: 'authorization', ...heading, answer: 'approved', reason: '', block: 0 }, key)
-    const transfer = amount && signStatement({ kind: 'transfer', ...heading, bank: 'bank', payee, amount }, key)
-    const shown = {
-      authorization: statementToJson(approval),
-      transfer: transfer ? statementToJson(transfer) : undefined,
-    }
-    await robbed.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
-    await robbed.flush()
-    await robbed.close()
-
-    const auditor = await world.auditorAt(await rekey(world, robbed.home), store)
-    world.onClose(() => auditor.close())
-    await until(() => world.bank.home.members.certificate(auditor.home.fingerprint))
-    await world.bank.deposit(world.bank.accountOf(auditor.home.certificate), createAmount(100_000n), 'later income')
-    await auditor.flush()
-    expect([world.bank.account(toHex(payee)).balance, auditor.outbox.openTransfers().length]).toEqual([0n, 1])
+    const { auditor, digest, received } = await afterShowing({ amount })
+    expect(received()).toBe(0n)
+    expect(await auditor.frozen.list()).toEqual([
+      { payment: digest, vendor: 'vendor-1', amount: amount ?? 2n, received: 0n },
+    ])
   },
 )
+
+it('cancels a frozen transfer for good, and takes it out of all its books', async () => {
+  const { world, auditor, start, digest, presented, received } = await afterShowing({ amount: 50_000n })
+  expect(await booksJson(auditor)).toMatchObject({ decided: { paid: 50_000n } })
+  const rulings = await Promise.allSettled([1, 2].map(() => auditor.frozen.rule(digest, 'cancel')))
+  expect(rulings).toMatchObject([{ value: 'cancelled' }, { reason: { code: 'not_found' } }])
+  await auditor.close()
+
+  const restarted = await start()
+  await restarted.intake.present(presented, world.vendor.certificate)
+  await restarted.flush()
+  expect([received(), restarted.outbox.openTransfers()]).toEqual([0n, []])
+  expect(await booksJson(restarted)).toMatchObject({ decided: { paid: 0n }, vendors: [{ due: '0', paid: 0n }] })
+  expect((await auditBooks(restarted)).checks.filter(({ holds }) => !holds)).toEqual([])
+})
+
+it('does not cancel a frozen transfer that the bank has paid, nor one about which it cannot ask', async () => {
+  const { world, auditor, digest, transfer, received } = await afterShowing({ amount: 700n })
+  await world.bank.transfer([transfer as SignedStatement<Transfer>], auditor.home.certificate)
+  const url = world.urlOf('bank')
+  world.address('bank', 'http://127.0.0.1:9')
+  await expect(auditor.frozen.rule(digest, 'cancel')).rejects.toMatchObject({ code: 'unreachable' })
+  world.address('bank', url)
+  expect(await auditor.frozen.rule(digest, 'cancel')).toBe('paid_already')
+  await auditor.flush()
+  expect([received(), auditor.outbox.openTransfers()]).toEqual([700n, []])
+  expect(await booksJson(auditor)).toMatchObject({ vendors: [{ paid: 700n }] })
+})
+
+it('tells its operator of a frozen transfer, and pays it when told to', async () => {
+  const { world, auditor, digest, received } = await afterShowing({ amount: 10n, isGenuine: true })
+  const { dir } = auditor.home
+  const http = await world.serveAuditor(auditor)
+  writeRunFile(path.join(dir, 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
+  const typed = async (...words: string[]) => (await run('auditor', ...words, '--no-json', '--dir', dir)).output
+  expect(await typed('status')).toMatch(/^open transfers +1 \(.*1 frozen: see "mupib auditor frozen list"\)$/m)
+  expect(await typed('frozen', 'list')).toMatch(new RegExp(`^${digest} +vendor-1 +10 +2$`, 'm'))
+  expect(await typed('frozen', 'pay', digest)).toMatch(/^released/)
+  expect(await typed('flush')).toMatch(/^open transfers +0$/m)
+  expect(received()).toBe(10n)
+})
 
 it.for([
   ['names another auditor', { details: { auditor: 'auditor-2' } }],

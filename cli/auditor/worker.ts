@@ -54,6 +54,16 @@ export class Worker<T> {
     if (!this.#isGathering) this.#wake()
   }
 
+  /** Takes an item out without sending it. Returns its number, if it was open. */
+  remove(item: T): number | undefined {
+    const [number] = [...this.open].find(([, open]) => open === item) ?? []
+    if (number === undefined) return undefined
+    this.open.delete(number)
+    // it must not count as stuck any more
+    this.retry()
+    return number
+  }
+
   /** Sends everything now, stuck items as well. */
   retry(): void {
     this.#isRetried = true

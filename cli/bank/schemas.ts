@@ -174,9 +174,14 @@ export const bankSchemas = {
     },
   ),
   transfers: route(
-    'own transfers that were carried out, as they were signed, by payment: those after one, or only the newest that were signed before a time',
+    'own transfers that were carried out, as they were signed, by payment: those after one, that of one, or only the newest that were signed before a time',
     object({ transfers: list(statement) }),
-    { querystring: object({}, { after: hex(32), newestBefore: { type: 'string', pattern: '^\\d{1,16}$' } }) },
+    {
+      querystring: object(
+        {},
+        { after: hex(32), payment: hex(32), newestBefore: { type: 'string', pattern: '^\\d{1,16}$' } },
+      ),
+    },
   ),
   tokenState: route(
     'what became of own tokens, as far as the bank knows',

@@ -175,12 +175,12 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     { config: { access: ['auditor', 'vendor'] }, schema: bankSchemas.starts },
     ({ query }) => bank.startsAfter(Number(query.after)),
   )
-  server.get<{ Querystring: { after?: string; newestBefore?: string } }>(
+  server.get<{ Querystring: { after?: string; payment?: string; newestBefore?: string } }>(
     '/transfers',
     { config: { access: ['auditor'], isScan: true }, schema: bankSchemas.transfers },
     async request => {
-      const { after, newestBefore } = request.query
-      const which = { after, newestBefore: newestBefore === undefined ? undefined : Number(newestBefore) }
+      const { after, payment, newestBefore } = request.query
+      const which = { after, payment, newestBefore: newestBefore === undefined ? undefined : Number(newestBefore) }
       return { transfers: (await bank.transfersOf(callerOf(request), which)).map(signedToJson) }
     },
   )

@@ -98,9 +98,10 @@ const pageMax = 1_024
 /** One would not do: an old transfer that waited for its vendor's account comes after newer ones. */
 const newestMax = 64
 
-/** Those after a payment, or only the newest that were signed before a time (milliseconds since 1970). */
+/** Those after a payment, that of a payment, or only the newest that were signed before a time (milliseconds since 1970). */
 export interface WhichTransfers {
   readonly after?: Digest | undefined
+  readonly payment?: Digest | undefined
   readonly newestBefore?: number | undefined
 }
 
@@ -108,9 +109,10 @@ export interface WhichTransfers {
 export async function transfersOf(
   { accounts }: Context,
   auditor: Certificate,
-  { after, newestBefore }: WhichTransfers,
+  { after, payment, newestBefore }: WhichTransfers,
 ): Promise<SignedStatement<Transfer>[]> {
   const account = accounts.accountOf(auditor)
+  if (payment !== undefined) return [accounts.transfer(account, payment)?.signed ?? []].flat()
   const found = await (newestBefore === undefined
     ? accounts.transfersOf(account, after, pageMax)
     : accounts.newestTransfersOf(account, newestBefore, newestMax))
