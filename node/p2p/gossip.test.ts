@@ -1,3 +1,5 @@
+import { RPC } from '@chainsafe/libp2p-gossipsub/message'
+import protobuf from 'protobufjs/minimal.js'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import {
   admit,
@@ -26,6 +28,7 @@ interface Node extends TestHost {
 /** Where gossipsub keeps what it has heard. */
 interface Remembering {
   readonly seenCache: { readonly size: number }
+  readonly mcache: { readonly msgs: ReadonlyMap<string, { readonly message: RPC.Message }> }
   readonly score: { readonly deliveryRecords: { readonly records: ReadonlyMap<string, unknown> } }
 }
 
@@ -73,6 +76,15 @@ async function network(count: number): Promise<Node[]> {
   return nodes
 }
 
+/** Returns two nodes, and what the second one remembers. */
+async function openPair(): Promise<[Node, Node, Remembering]> {
+  const listen = vi.spyOn(EventTarget.prototype, 'addEventListener')
+  const [a, b] = (await network(2)) as [Node, Node]
+  const beating = listen.mock.contexts[listen.mock.calls.findLastIndex(([type]) => type === 'gossipsub:heartbeat')]
+  listen.mockRestore()
+  return [a, b, beating as Remembering]
+}
+
 /** For tests that flood, or that lose no message. On a busy machine the sender would lose its stream, and what is queued on it. */
 function withoutTimeShares(): void {
   const waitMs = vi.spyOn(TimeShares.prototype, 'waitMs').mockReturnValue(0)
@@ -80,6 +92,15 @@ function withoutTimeShares(): void {
 }
 
 const openRaw = (from: Node, to: Node) => from.host.connections(to.host.peerId)[0]!.newStream(['/meshsub/1.2.0'])
+
+const blocksTopic = 'mupib/abcd1234/blocks'
+
+function frameOf(message: Partial<RPC.Message>, control?: Partial<RPC.ControlMessage>): Uint8Array {
+  const rpc = { messages: [{ ...message, topic: blocksTopic }], ...(control && { control }) }
+  return protobuf.Writer.create()
+    .bytes(RPC.encode(rpc as RPC))
+    .finish()
+}
 
 /** Lets `reader` stop reading once it has heard `writer`. */
 async function stopReading(writer: Node, reader: Node): Promise<void> {
@@ -213,11 +234,7 @@ describe('gossip', () => {
   })
 
   it('soon forgets messages that it has ignored', async () => {
-    const listen = vi.spyOn(EventTarget.prototype, 'addEventListener')
-    const [a, b] = (await network(2)) as [Node, Node]
-    const beating = listen.mock.contexts[listen.mock.calls.findLastIndex(([type]) => type === 'gossipsub:heartbeat')]
-    listen.mockRestore()
-    const { seenCache, score } = beating as Remembering
+    const [a, b, { seenCache, score }] = await openPair()
     b.gossip.setValidator('blocks', () => 'ignore')
     await until(() => a.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(8))) && seenCache.size > 0)
     await a.gossip.stop()
@@ -261,7 +278,7 @@ describe('gossip', () => {
     expect(b.host.isConnected(a.host.peerId)).toBe(true)
   })
 
-  it('does so in the middle of a packet', async () => {
+  it.for([false, true])('does so in the middle of a packet; if that ends with a reset: %s', async isReset => {
     const [a, b] = (await network(2)) as [Node, Node]
     let checked = 0
     b.gossip.setValidator('blocks', () => {
@@ -269,15 +286,28 @@ describe('gossip', () => {
       workFor(100)
       return 'ignore'
     })
-    const field = (tag: number, bytes: Uint8Array): Buffer => Buffer.from([tag, bytes.length, ...bytes])
-    const frameOf = (number: number): Buffer => {
-      const message = Buffer.concat([field(0x12, numbered(number)), field(0x22, Buffer.from('mupib/abcd1234/blocks'))])
-      return Buffer.from([message.length + 2, ...field(0x12, message)])
-    }
     const raw = await openRaw(a, b)
-    raw.send(Buffer.concat(Array.from({ length: 50 }, (_, number) => frameOf(number))))
+    raw.send(Buffer.concat(Array.from({ length: 50 }, (_, number) => frameOf({ data: numbered(number) }))))
+    if (isReset) raw.abort(new Error('reset'))
     await until(() => checked > 0 && raw.status !== 'open')
     expect(checked).toBeLessThan(25)
+  })
+
+  it('keeps nothing of a frame but its messages, and takes none with an id that no message has', async () => {
+    withoutTimeShares()
+    const [a, b, { mcache }] = await openPair()
+    const padding = new Uint8Array(100_000)
+    const raw = await openRaw(a, b)
+    raw.send(frameOf({ data: numbered(1) }, { ihave: [{ topicID: blocksTopic, messageIDs: [padding] }] }))
+    raw.send(frameOf({ data: numbered(2), from: padding }))
+    await until(() => b.received.length > 0)
+    expect(b.received.map(({ bytes }) => [numberOf(bytes), bytes.buffer.byteLength < 1_000])).toEqual([[2, true]])
+    expect([...mcache.msgs.values()].map(({ message }) => message.from)).toEqual([undefined])
+  })
+
+  it('speaks one version, since a peer may hold streams for each', async () => {
+    const [a, b] = (await network(2)) as [Node, Node]
+    await expect(a.host.connections(b.host.peerId)[0]!.newStream('/meshsub/1.1.0')).rejects.toThrow()
   })
 
   it('opens its stream to a newcomer while another peer does not answer, and asks that one once', async () => {

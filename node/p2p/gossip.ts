@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, gossipsub, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
 import { type Connection, type Stream, start, stop } from '@libp2p/interface'
 import { MupibError } from '../../proto/errors.ts'
-import { forgetDeliveries, limitTime, openStreamsApart } from './guarded-gossip.ts'
+import { decodeStrictly, forgetDeliveries, limitTime, messageIdBytes, openStreamsApart } from './guarded-gossip.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { TimeShares } from './time-shares.ts'
@@ -91,7 +91,7 @@ function scoring(topics: readonly string[]): NonNullable<Partial<GossipsubOpts>[
 }
 
 function toMessageId(topic: string, data: Uint8Array): Uint8Array {
-  return createHash('sha256').update(topic).update('\0').update(data).digest().subarray(0, 20)
+  return createHash('sha256').update(topic).update('\0').update(data).digest().subarray(0, messageIdBytes)
 }
 
 /**
@@ -122,7 +122,6 @@ function createRegistrar(host: Host) {
       ),
     unhandle: protocol => host.libp2p.unhandle(protocol),
     register(_protocol, given) {
-      // the same for each version of the protocol
       topology = given
       return Promise.resolve('gossip')
     },
@@ -165,7 +164,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     // Whoever has a record does not pass it on anyway (see the validator's answer), so nobody has to be told not to.
     idontwantMinDataSize: Number.MAX_SAFE_INTEGER,
     tagMeshPeers: false,
-    // one, and the one that it replaces; each may complete a frame before its time is counted
+    // one, and the one that it replaces
     maxInboundStreams: 2,
     // with up to 7 validators all are neighbours; 31 reach each other in two hops
     D: 6,
@@ -210,6 +209,9 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
       )
   openStreamsApart(sub, outgoing)
   forgetDeliveries(sub)
+  decodeStrictly(sub)
+  // only the newest version, because the limit on streams holds for each
+  sub.protocols.length = 1
 
   const inValidation = { messages: 0, bytes: 0 }
   const check = async (topic: string, peerId: string, data: Uint8Array): Promise<Verdict> => {

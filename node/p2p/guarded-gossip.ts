@@ -1,5 +1,6 @@
 // Limits that gossipsub lacks. It expects many peers, of which each matters little; here one of four may be an attacker.
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
+import type { RPC } from '@chainsafe/libp2p-gossipsub/message'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import { FrameDecoder } from './frames.ts'
 import { networkLimits } from './limits.ts'
@@ -9,6 +10,7 @@ import type { TimeShares } from './time-shares.ts'
 interface Router {
   readonly streamsOutbound: ReadonlyMap<string, unknown>
   readonly score: { readonly deliveryRecords: { clear(): void } }
+  decodeRpc(bytes: Uint8Array): RPC
   createOutboundStream(peer: PeerId, connection: Connection): Promise<void> | undefined
 }
 
@@ -40,6 +42,26 @@ export function forgetDeliveries(sub: GossipSub): void {
   sub.addEventListener('gossipsub:heartbeat', () => (sub as unknown as Router).score.deliveryRecords.clear())
 }
 
+/** Length of the id of a message. */
+export const messageIdBytes = 20
+
+/**
+ * Lets gossipsub see only what honest peers send. It would take seconds to turn a long id into text, and would keep and
+ * pass on a message with any padding, which its id does not cover.
+ */
+export function decodeStrictly(sub: GossipSub): void {
+  const router = sub as unknown as Router
+  const decode = router.decodeRpc.bind(router)
+  router.decodeRpc = bytes => {
+    const rpc = decode(bytes)
+    const { ihave = [], iwant = [] } = rpc.control ?? {}
+    if ([...ihave, ...iwant].some(({ messageIDs }) => messageIDs.some(id => id.length !== messageIdBytes)))
+      throw new Error('no id of a message')
+    // copied, or a short message would keep its whole frame in memory
+    return { ...rpc, messages: rpc.messages.map(({ topic, data = [] }) => ({ topic, data: new Uint8Array(data) })) }
+  }
+}
+
 /**
  * Ends a stream whose peer has taken more than its share of the time. Control messages reach no validator of ours, and
  * gossipsub handles them in microtasks, so the time is taken until those are done. It gets whole frames, one at a time:
@@ -47,9 +69,12 @@ export function forgetDeliveries(sub: GossipSub): void {
  */
 export function limitTime(stream: Stream, peerId: string, shares: TimeShares): Stream {
   let since: number | undefined
-  const charge = (): void => {
+  /** Returns whether the peer may go on. */
+  const charge = (): boolean => {
     if (since !== undefined) since = shares.chargeSince(peerId, since, networkLimits.gossipRestoreMs)
-    if (shares.waitMs(peerId) > networkLimits.peerDebtMs) stream.abort(new Error('too much gossip'))
+    const isWithin = shares.waitMs(peerId) <= networkLimits.peerDebtMs
+    if (!isWithin) stream.abort(new Error('too much gossip'))
+    return isWithin
   }
   const end = (): void => {
     charge()
@@ -66,9 +91,9 @@ export function limitTime(stream: Stream, peerId: string, shares: TimeShares): S
       begin()
       decoder.push(chunk.subarray())
       for (let frame = decoder.nextWithVarint(); frame; frame = decoder.nextWithVarint()) {
+        // not by the stream's status: one that its peer has reset cannot be aborted
+        if (!charge()) throw new Error('too much gossip')
         yield frame
-        charge()
-        if (stream.status === 'aborted') throw new Error('too much gossip')
       }
     }
   }
