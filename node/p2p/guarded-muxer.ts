@@ -78,7 +78,8 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
   const newStream = muxer._newStream.bind(muxer)
   muxer._newStream = (...given) => {
     const stream = newStream(...given)
-    limitNegotiation(stream, networkLimits.streamReadBytes)
+    const { negotiationStreamBytes, streamReadBytes } = networkLimits
+    limitNegotiation(stream, stream.direction === 'inbound' ? negotiationStreamBytes : streamReadBytes)
     keepCompact(stream as MessageStream & Buffering)
     grantSparingly(stream)
     return stream

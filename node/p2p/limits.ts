@@ -21,10 +21,12 @@ export const networkLimits = {
   upgradeTimeoutMs: 10_000,
   /** Time to negotiate the protocol of one stream. */
   negotiationTimeoutMs: 10_000,
-  /** Messages of a peer in one negotiation: a greeting, and one for each version of gossipsub, which has most. */
+  /** Messages of a peer in one negotiation: a greeting, and a few proposals. */
   negotiationMessages: 4,
   /** Bytes that may follow them on a connection, before it has agreed on Noise or on yamux. */
   negotiationHeldBytes: 4 * KiB,
+  /** And on a stream that the peer has opened. An honest one sends nothing before it has the answer. */
+  negotiationStreamBytes: 64 * KiB,
   /** Bytes that reads from a socket have on average at least, half of the shortest packet; and how many may be lacking. */
   readBytesLeast: 16,
   readBytesShort: 4 * KiB,

@@ -80,6 +80,12 @@ describe('an admitted peer', () => {
     expect(answers()).toEqual(refusals)
   })
 
+  it('cannot have much kept for a stream on which it never agrees', async () => {
+    const { stream } = await openBare(await startHost(1))
+    stream.send(Buffer.alloc(2 * networkLimits.negotiationStreamBytes, 0xff))
+    await until(() => stream.status !== 'open', networkLimits.negotiationTimeoutMs / 2)
+  })
+
   it('gets no more when it has named no muxer in the handshake', async () => {
     const victim = await startHost(1)
     const attacker = await startHost(2)
