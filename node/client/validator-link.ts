@@ -56,6 +56,7 @@ export class ValidatorLink {
       random,
       frameBytesMax: limits.clientFrameBytes,
       inFlightMax: 1,
+      rest: () => shares.rest(peerId),
       onUp: () => {
         this.heardAt = performance.now()
         this.isSilent = false

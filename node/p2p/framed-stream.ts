@@ -35,6 +35,8 @@ export interface FramedStreamOptions {
   queueFramesMax: number
   /** Unsettled promises of `onFrame` at which reading pauses. */
   inFlightMax?: number
+  /** Nothing is read before it resolves. A peer that has to wait must not get ahead with a new stream. */
+  rest?: Promise<void> | undefined
   /**
    * Handles one frame. If it throws or rejects, the stream ends. Without a handler, any data from the peer is an
    * error.
@@ -52,6 +54,7 @@ export class FramedStream {
   #queueBytes = 0
   #isFlushing = false
   #inFlight = 0
+  #isResting: boolean
   #isPumping = false
   #hasEnded = false
   #isReadEnded = false
@@ -65,6 +68,11 @@ export class FramedStream {
     this.#stream = stream
     this.#options = options
     this.#decoder = new FrameDecoder(options.frameBytesMax)
+    this.#isResting = options.rest !== undefined
+    void options.rest?.then(() => {
+      this.#isResting = false
+      this.#pump()
+    })
     stream.maxReadBufferLength = networkLimits.streamReadBytes
     stream.addEventListener('message', this.#onMessage)
     stream.addEventListener('drain', this.#onDrain)
@@ -235,7 +243,7 @@ export class FramedStream {
   }
 
   #isFull(): boolean {
-    return this.#inFlight >= (this.#options.inFlightMax ?? 1)
+    return this.#isResting || this.#inFlight >= (this.#options.inFlightMax ?? 1)
   }
 
   #handleBuffered(): void {

@@ -191,6 +191,19 @@ describe('links', () => {
     expect(times[1]! - times[0]!).toBeGreaterThan(750)
   })
 
+  it('make it wait also if it opens another stream', async () => {
+    const times: number[] = []
+    const onFrame = (): void => workFor(times.push(performance.now()) === 1 ? 250 : 0)
+    const [a, b] = await pair({ links: { onFrame } })
+    a.links.send(b.host.peerId, new Uint8Array(100_000))
+    await until(() => times.length === 1)
+    for (const stream of a.host.connections(b.host.peerId)[0]!.streams)
+      if (stream.direction === 'outbound') stream.abort(new Error('reset'))
+    await until(() => a.ups.length === 2 && a.links.send(b.host.peerId, Uint8Array.of(1)))
+    await until(() => times.length === 2)
+    expect(times[1]! - times[0]!).toBeGreaterThan(750)
+  })
+
   it('are cut when the peer reads too slowly, with bounded memory, and come back', async () => {
     let busyMs = 50
     const [a, b] = await pair({ links: { onFrame: () => workFor(busyMs) } })

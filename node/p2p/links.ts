@@ -52,6 +52,7 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
       frameBytesMax,
       queueBytesMax: 0,
       queueFramesMax: 0,
+      rest: shares.rest(peerId),
       onFrame: frame => shares.handle(peerId, frame, () => options.onFrame(peerId, frame)),
       onEnd(end, error) {
         if (incoming.get(peerId) === stream) incoming.delete(peerId)

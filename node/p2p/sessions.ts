@@ -140,6 +140,8 @@ export interface ClientSessionOptions {
   /** Uniform in [0, 1). */
   random: () => number
   onFrame: (frame: Uint8Array) => void | Promise<void>
+  /** Returns what a new session waits for before it reads, if anything. */
+  rest?: () => Promise<void> | undefined
   /** Called whenever the session is up. Anything sent in an earlier one may have been lost. */
   onUp?: () => void
   onDown?: (end: StreamEnd) => void
@@ -179,6 +181,7 @@ export function openSession(options: ClientSessionOptions): ClientSession {
       queueFramesMax: networkLimits.sessionQueueFrames,
       inFlightMax: options.inFlightMax ?? networkLimits.sessionInFlight,
       onFrame: options.onFrame,
+      rest: options.rest?.(),
     }),
     onUp: () => options.onUp?.(),
     onDown(_peerId, end) {
