@@ -1,5 +1,6 @@
 // A network of processes behind its relay: halves that stop deciding and go on when healed, rules that act on real links, nothing left.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readRunFile } from '../../../cli/shared/run-file.ts'
 import { failureLimitMs, TestNetwork } from '../../testing/networks.ts'
 import { processesUnder } from '../process-table.ts'
 import { RelayClient } from './client.ts'
@@ -71,6 +72,12 @@ test(
   },
   3 * failureLimitMs,
 )
+
+test('no website can cut its links', async () => {
+  const { http } = readRunFile(network.bench.network.files.relay!.runFile)!
+  const reply = await fetch(`${http}/links`, { method: 'DELETE', headers: { origin: 'http://evil.test' } })
+  expect(reply.status).toBe(403)
+})
 
 test(
   'bad names are refused, and nothing is left when it is down',

@@ -5,6 +5,7 @@ import { toMupibError } from '../../../cli/shared/errors.ts'
 import { besideFile, readConfig } from '../../../cli/shared/files.ts'
 import { runService } from '../../../cli/shared/server.ts'
 import { readPeers } from '../../../node/config.ts'
+import { checkSource } from '../../../node/monitoring/http-server.ts'
 import { isName } from '../../../proto/records.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { writeJson } from '../folders.ts'
@@ -76,6 +77,8 @@ const listOf = (properties: Record<string, unknown>) => ({
   items: { type: 'object', additionalProperties: false, required: Object.keys(properties), properties },
 })
 
+const statuses: Readonly<Record<string, number>> = { usage: 400, permission: 403 }
+
 function createControl(relay: Relay): FastifyInstance {
   const ajv = { customOptions: { removeAdditional: false, coerceTypes: false } } as const
   const server = Fastify({ forceCloseConnections: true, bodyLimit: 4 * 1024 * 1024, ajv })
@@ -83,8 +86,9 @@ function createControl(relay: Relay): FastifyInstance {
     const status = (error as { statusCode?: number }).statusCode
     const isInput = status !== undefined && status < 500
     const failure = isInput ? { code: 'bad_input', message: (error as Error).message } : toMupibError(error).toJSON()
-    return reply.status(isInput ? status : failure.code === 'usage' ? 400 : 500).send({ error: failure })
+    return reply.status(isInput ? status : (statuses[String(failure.code)] ?? 500)).send({ error: failure })
   })
+  server.addHook('onRequest', async request => checkSource(request))
   server.get('/status', () => {
     const links = relay.links()
     const isRuled = (link: (typeof links)[number]): boolean => Object.keys(link.rules).length > 0
