@@ -47,6 +47,8 @@ async function open(first: string) {
   const headers = { authorization: `Bearer ${hash.slice(1)}` }
   return {
     origin,
+    hash,
+    genesisFile,
     ask: async <T>(path: string) => (await (await fetch(`${origin}/api${path}`, { headers })).json()) as T,
     async browse(path: string): Promise<Browser> {
       const browser = await Browser.open()
@@ -75,6 +77,21 @@ test('calls a validator silent that sends events and no status', async () => {
   const { ask } = await open(await validator('v1', { '/status': undefined }))
   const states = async () => (await ask<Now>('/now')).validators.map(({ state }) => state)
   await eventually(async () => expect(await states()).toEqual(['silent', 'voting', 'voting', 'voting']), 10_000)
+})
+
+test('does not mix the blocks of a network that was made anew with those of the old one', async () => {
+  const { ask, genesisFile } = await open(await validator('v1'))
+  fs.writeFileSync(genesisFile, genesisToJson({ ...genesis, name: 'anew' }))
+  expect(await ask('/now')).toMatchObject({ error: { code: 'wrong_network' } })
+})
+
+test.skipIf(!chromium)(`takes a secret that is pasted into an open tab${chromiumNote}`, async () => {
+  const { browse, hash, origin } = await open(await validator('v1'))
+  const browser = await browse('/console.css')
+  await browser.goto(origin)
+  await browser.until(shows('needs its secret'))
+  await browser.read(`location.hash = '${hash}'`)
+  await browser.until(shows('validators vote'))
 })
 
 test.skipIf(!chromium)(`shows no token as spent by a certified record that lacks it${chromiumNote}`, async () => {

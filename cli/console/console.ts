@@ -1,10 +1,12 @@
 // Puts the console together: the watched validators, the services whose keys are in the directory, and the page.
+import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { FastifyInstance } from 'fastify'
 import { readGenesis } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { auditorHomes } from '../evidence/evidence.ts'
+import { statOf } from '../shared/files.ts'
 import { call, silentMs } from '../shared/http.ts'
 import type { Now } from './api.ts'
 import { bundlePage } from './bundle.ts'
@@ -43,6 +45,7 @@ const validatorPages = ['/blocks', '/blocks/:height', '/records/:digest'] as con
 export async function openConsole(options: ConsoleOptions): Promise<ConsoleServer> {
   const { validators, genesisFile, dir, port = 0, extension } = options
   const genesis = genesisFile === undefined ? undefined : readGenesis(genesisFile)
+  const checkNetwork = genesisFile === undefined ? undefined : watchGenesis(genesisFile)
   const watch = new Watch(validators)
   const auditors = genesis && dir !== undefined ? auditorHomes(dir, genesis) : []
   const purchases = new Purchases(auditors, verdictsMs => watch.verdictsTook(verdictsMs))
@@ -53,6 +56,7 @@ export async function openConsole(options: ConsoleOptions): Promise<ConsoleServe
     addRoutes(api) {
       api.get('/genesis', () => ({ genesis: genesis && genesisToJson(genesis) }))
       api.get<{ Querystring: { from?: string } }>('/now', ({ query: { from } }): Now => {
+        checkNetwork?.()
         const now: Now = {
           at: Date.now(),
           validators: watch.validators(),
@@ -78,6 +82,15 @@ export async function openConsole(options: ConsoleOptions): Promise<ConsoleServe
       extension?.close()
       await server.close()
     },
+  }
+}
+
+/** Returns a check that throws `wrong_network` once the file is that of another network, whose blocks would mix with these. */
+function watchGenesis(file: string): () => void {
+  const first = readFileSync(file, 'utf8')
+  return () => {
+    if (statOf(file) && readFileSync(file, 'utf8') !== first)
+      throw new MupibError('wrong_network', 'the network was made anew', { hint: 'start the console again' })
   }
 }
 

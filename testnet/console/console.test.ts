@@ -12,6 +12,7 @@ import { openConsole } from '../../cli/console/console.ts'
 import type { ConsoleServer } from '../../cli/console/server.ts'
 import { readRunFile } from '../../cli/shared/run-file.ts'
 import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { parseManifest } from '../experiments/parse.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import { actorNamed } from '../network/folders.ts'
@@ -154,6 +155,17 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await control({ action: 'heal' })
   })
 
+  test('notes it as ended also if it is mended by a command', async () => {
+    const open = async () => (await ask<Now>(server, '/now')).faults!.filter(({ to }) => to === undefined).length
+    await ask(server, '/controls', { action: 'kill', nodes: ['v2'] })
+    await ask(server, '/controls', { action: 'delay', nodes: [], ms: 20 })
+    expect([await open(), await open()]).toEqual([2, 2])
+    await restartActor(actorNamed(network.files, 'v2'))
+    await eventually(async () => expect(await open()).toBe(1))
+    await RelayClient.of(network.files).heal()
+    await eventually(async () => expect(await open()).toBe(0))
+  })
+
   test('verifies the verdict on a purchase, and names the validator that shows something else', async () => {
     const trace = path.join(scratch.folder, 'purchases.csv')
     const purchases = ['cup of tea,3,honest', 'newspaper,3,double-spend'].map(
@@ -244,5 +256,20 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
   test('asked nobody beyond loopback, and complained of nothing', () => {
     expect(browser.requests.filter(url => !url.startsWith('http://127.0.0.1:'))).toEqual([])
     expect(browser.complaints).toEqual([])
+  })
+
+  // last, because a search tries addresses that are not there
+  test('finds users whose names look like a block or a token', async () => {
+    const users = ['77777', 'bob-1-2']
+    const trace = path.join(scratch.folder, 'names.csv')
+    const purchases = users.map(user => `2026-03-02T08:00:00Z,${user},vendor-1,tea,1,honest\n`)
+    fs.writeFileSync(trace, `time,user,vendor,item,price,behaviour\n${purchases.join('')}`)
+    expect(await runProgram(['testnet', 'run', trace, '--dir', network.files.dir])).toMatchObject({ exitCode: 0 })
+    for (const view of [...users.map(user => `/users/${user}`), '/blocks/1']) {
+      await browser.read(
+        `(form => { form.what.value = '${path.basename(view)}'; form.requestSubmit() })(document.querySelector('search form'))`,
+      )
+      await browser.until(`location.pathname === '${view}'`)
+    }
   })
 })

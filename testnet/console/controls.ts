@@ -35,6 +35,7 @@ export class Controls {
   readonly #steps = new Steps()
   /** Two tabs may ask at once. */
   readonly #turn = new Turn()
+  #isChecking = false
 
   constructor(network: NetworkFiles) {
     this.#network = network
@@ -52,6 +53,7 @@ export class Controls {
 
   /** Adds what only the machine knows: which processes stand still, and what was broken by hand. */
   amend(now: Now): Now {
+    if (!this.#isChecking && this.#steps.open().length > 0) void this.#noticeMended()
     const isUnclear = now.validators.some(({ state }) => state === 'silent')
     const processes = isUnclear ? listProcesses() : []
     const isPaused = (name: string): boolean =>
@@ -60,6 +62,23 @@ export class Controls {
       shown.state === 'silent' && isPaused(shown.name) ? { ...shown, state: 'paused' } : shown,
     )
     return { ...now, validators, faults: this.#steps.faults() }
+  }
+
+  /** Ends the steps that somebody has mended with a command. */
+  async #noticeMended(): Promise<void> {
+    const steps = this.#steps
+    const notice = async (): Promise<void> => {
+      for (const key of steps.open().filter(open => open.startsWith('process ')))
+        if (processesOf(actorNamed(this.#network, key.split(' ')[1]!)).some(({ paused }) => !paused)) steps.end(key)
+      const ofLinks = steps.open().filter(key => key === 'partition' || key === 'delay')
+      if (ofLinks.length === 0) return
+      const links = await RelayClient.byHand(this.#network).links()
+      if (links.every(({ rules }) => Object.keys(rules).length === 0)) for (const key of ofLinks) steps.end(key)
+    }
+    this.#isChecking = true
+    // the relay may be away, and is asked again with the next look
+    await this.#turn.run(notice).catch(() => {})
+    this.#isChecking = false
   }
 
   async #perform(asked: Control): Promise<void> {

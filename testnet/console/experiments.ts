@@ -38,6 +38,8 @@ export class Experiments {
   readonly #key = randomBytes(32)
   #process: ChildProcess | undefined
   #folder = ''
+  /** Reading them takes a third of a second, and the page asks every second. */
+  #shipped: ExperimentList['shipped'] | undefined
   #progress = ''
 
   addRoutes(api: FastifyInstance): void {
@@ -90,8 +92,9 @@ export class Experiments {
     const last = { name: this.#folder, isRunning, progress: this.#progress, report: '' }
     const others = runs.filter(({ name }) => name !== last.name)
     const hasReport = !isRunning && others.length < runs.length
+    this.#shipped ??= shippedExperiments().map(({ manifest: { name, title } }) => ({ name, title }))
     return {
-      shipped: shippedExperiments().map(({ manifest: { name, title } }) => ({ name, title })),
+      shipped: this.#shipped,
       runs: last.name === '' || hasReport ? runs : [last, ...others],
     }
   }

@@ -30,6 +30,11 @@ export class Steps {
     this.#steps = this.#steps.map(step => (step.key === key && step.to === undefined ? { ...step, to: now } : step))
   }
 
+  /** Returns the keys of what is still broken. */
+  open(): string[] {
+    return this.#steps.filter(({ to }) => to === undefined).map(({ key }) => key)
+  }
+
   /** Notes what was over at once. */
   once(text: string, given: GivenFault): void {
     this.begin(text, text, given)

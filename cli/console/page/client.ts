@@ -6,6 +6,8 @@ const place = 'mupib-secret'
 /** Any site can link to this page with a wrong one, so it is stored only once the server has accepted it. */
 let given = location.hash.slice(1)
 if (given !== '') history.replaceState(null, '', location.pathname + location.search)
+// pasting a new address into this tab would not load the page again
+addEventListener('hashchange', () => location.reload())
 
 /** A refusal by the server: a stable code, a message, and perhaps a hint. */
 export class Refusal extends Error {

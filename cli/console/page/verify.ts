@@ -65,6 +65,10 @@ export function trusted(): Promise<Trusted> {
     const [network, keys, members] = [genesisHash(genesis), validatorKeys(genesis), new Members(genesis)]
     return { genesis, network, keys, validators, members }
   })
+  // the console may answer next time
+  trust.catch(() => {
+    trust = undefined
+  })
   return trust
 }
 

@@ -23,10 +23,15 @@ const Run = ({ of: { name, isRunning, progress, report } }: { of: ExperimentRun 
 export function ExperimentsView() {
   const [list, setList] = useState<ExperimentList>()
   const [problem, setProblem] = useState<Refusal>()
-  const look = (): Promise<void> => api<ExperimentList>('/experiments').then(setList, setProblem)
+  const [outage, setOutage] = useState<Refusal>()
+  const look = (): Promise<void> =>
+    api<ExperimentList>('/experiments').then(told => {
+      setList(told)
+      setOutage(undefined)
+    }, setOutage)
   useEffect(() => {
     void look()
-    const timer = setInterval(look, askEveryMs)
+    const timer = setInterval(() => document.hidden || look(), askEveryMs)
     return () => clearInterval(timer)
   }, [])
   const start = (name: string, engine: string): Promise<void> => {
@@ -42,7 +47,7 @@ export function ExperimentsView() {
   )
   return (
     <>
-      {problem && <Problem of={problem} />}
+      {(outage ?? problem) && <Problem of={(outage ?? problem)!} />}
       {list && list.runs.length > 0 && (
         <Card title="Runs and their reports" note="newest first">
           <ul class="reasons">
