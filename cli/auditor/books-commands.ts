@@ -117,11 +117,11 @@ export function addFrozen(auditor: Command): void {
       })
   }
   ruling('pay', 'send one to the bank after all')
-  ruling('cancel', 'take one out of the books for good, unless the bank has paid it')
+  ruling('cancel', 'take one out of the books, unless the bank has paid it')
 }
 
 const ruledTexts = {
   released: 'released: it is sent to the bank like any other transfer',
   cancelled: 'cancelled: the vendor is due nothing for this payment',
-  paid_already: 'not cancelled: the bank had paid it already, so it stays in the books',
+  paid_already: 'paid already: the books now show what the bank had paid for this payment',
 } as const

@@ -32,7 +32,7 @@ export interface Settlement {
   readonly due: bigint
   /** Milliseconds since 1970. */
   readonly time: number
-  /** Set if the transfer is owed only because a vendor has shown something that was signed under this certificate. */
+  /** Set if the transfer is owed only because of something that a lost store or a thief has signed under this certificate. */
   readonly shownUnder?: Digest | undefined
   /** Absent if the running total yields no whole unit. */
   readonly transfer: SignedStatement<Transfer> | undefined

@@ -23,7 +23,7 @@ import { clockSkewMsMax } from '../shared/signed-http.ts'
 import type { Change, Context } from './context.ts'
 import type { BankExposure } from './exposure.ts'
 import type { OpenRedemption, Settlement } from './money-store.ts'
-import { hasPaid } from './paid-transfers.ts'
+import { paidTransfer } from './paid-transfers.ts'
 import type { Sender } from './settling.ts'
 import { type Done, retry, Workers } from './worker.ts'
 
@@ -160,12 +160,18 @@ export class Outbox implements Sender {
     return shownUnder !== undefined && this.#context.home.members.isRevoked(shownUnder)
   }
 
-  /** Asks its bank whether it has paid for the payment of an open transfer. Throws what asking throws. */
-  async isPaid({ payload, transfer }: Settlement): Promise<boolean> {
-    const { bank } = transfer!.statement
+  /** Returns what a bank has paid for the payment of an open transfer, which may be another one. Throws what asking throws. */
+  async paidFor({ payload, transfer }: Settlement): Promise<Settlement['transfer']> {
+    const { home } = this.#context
     // it may have been on its way when the key was revoked
-    await this.#transfers.of(bank).settled()
-    return hasPaid(this.#caller, this.#context.home, bank, payload)
+    await this.#transfers.of(transfer!.statement.bank).settled()
+    for (const bank of new Set([transfer!.statement.bank, home.own.bank])) {
+      // a thief can name any
+      if (!home.members.find('bank', bank) || home.members.hasEnded('bank', bank)) continue
+      const paid = await paidTransfer(this.#caller, home, bank, payload)
+      if (paid) return paid
+    }
+    return undefined
   }
 
   /** Ends a frozen transfer without sending it; undefined if it is not open any more. */
@@ -175,7 +181,9 @@ export class Outbox implements Sender {
   }
 
   status(): Record<string, unknown> {
-    const transfers = { ...this.#transfers.status(), frozen: this.frozen().length }
+    const { open, ...failure } = this.#transfers.status()
+    const frozen = this.frozen().length
+    const transfers = { open, frozen, ...(open > frozen && failure) }
     return { transfers, redemptions: this.#redemptions.status() }
   }
 

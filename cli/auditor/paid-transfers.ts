@@ -44,10 +44,10 @@ export async function* paidTransfers(caller: CallerIdentity, home: AuditorHome, 
   }
 }
 
-/** Returns whether the bank has carried out one for this payment. Throws the same. */
-export async function hasPaid(caller: CallerIdentity, home: AuditorHome, bank: string, payment: Digest) {
+/** Returns the one for this payment, if there is any. Throws the same. */
+export async function paidTransfer(caller: CallerIdentity, home: AuditorHome, bank: string, payment: Digest) {
   const paid = await ask(caller, home, bank, `?payment=${payment}`)
-  return paid.some(({ statement }) => statement.payload === payment)
+  return paid.find(({ statement }) => statement.payload === payment)
 }
 
 /** The last few that were carried out, of those signed before a time (milliseconds since 1970). Throws the same. */

@@ -89,13 +89,12 @@ export class Settling {
     const amount = transfer?.statement.amount ?? 0n
     const payee = transfer ? toHex(transfer.statement.payee) : vendor
     const isNew = transfer !== undefined && before?.transfer === undefined
-    const totals = this.#totals.get(payee) ?? emptyTotals
     const due = amount * 10_000n
     const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
     const settlement = { ...about, transfer, shownUnder: isNew ? restored.shownUnder : undefined }
     const { operations, done } = this.#putLate(
       settlement,
-      isNew ? { due: totals.due + due, paid: totals.paid + amount } : undefined,
+      isNew ? this.#totalsWith(payee, amount) : undefined,
       isNew && !isPaid,
     )
     const paid =
@@ -108,14 +107,33 @@ export class Settling {
     return this.#putLate({ ...frozen, shownUnder: undefined }, undefined, true)
   }
 
-  /** Takes a frozen transfer out of the books, and of those of these blocks. The vendor is due nothing for the payment. */
-  cancel(frozen: Settlement, blocks: readonly BlockOf[]): Change {
-    const { due, paid } = this.#totals.get(frozen.vendor)!
-    const totals = { due: due - frozen.due, paid: paid - frozen.transfer!.statement.amount }
-    const unpaid = { ...frozen, due: 0n, transfer: undefined, shownUnder: undefined }
-    const { operations, done } = this.#putLate(unpaid, totals, false)
-    const stale = blocks.map(({ user, number }) => this.#context.money.putStaleBooks(user, number, true))
-    return { operations: [...operations, ...stale], done }
+  /**
+   * Takes a frozen transfer out of the books, and of those of these blocks. The vendor is due nothing for the payment, or
+   * what a bank has `paid` for it.
+   */
+  replace(frozen: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
+    const { money } = this.#context
+    const amount = paid?.statement.amount ?? 0n
+    const vendor = paid ? toHex(paid.statement.payee) : frozen.vendor
+    const less = this.#totalsWith(frozen.vendor, -frozen.transfer!.statement.amount)
+    this.#totals.set(frozen.vendor, less)
+    const settlement = { ...frozen, vendor, due: amount * 10_000n, transfer: paid }
+    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), false)
+    return {
+      operations: [
+        money.putVendorTotals(frozen.vendor, less),
+        ...operations,
+        ...(paid ? [money.putTransferred(frozen.payload, paid.statement.bank, Date.now())] : []),
+        ...blocks.map(({ user, number }) => money.putStaleBooks(user, number, true)),
+      ],
+      done,
+    }
+  }
+
+  /** Returns a vendor's totals with a transfer of whole minor units. */
+  #totalsWith(vendor: string, amount: bigint): VendorTotals {
+    const { due, paid } = this.#totals.get(vendor) ?? emptyTotals
+    return { due: due + amount * 10_000n, paid: paid + amount }
   }
 
   /** Returns whether a lost store had settled the payment and its vendor has not presented it again yet. */

@@ -9,13 +9,13 @@ import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
-import { type SignedStatement, signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import type { Output } from '../shared/output.ts'
-import { readSignedParts } from '../shared/payment.ts'
+import { type PresentedPayment, readSignedParts } from '../shared/payment.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { auditBooks } from '../testing/audit.ts'
@@ -163,31 +163,47 @@ it('does not call a token consumed that only an unsigned payment has used', asyn
   expect(await tokenStates(auditor, user.key, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unsure' })
 })
 
+interface Showing {
+  /** Of the transfer that is shown, if any. */
+  readonly amount?: bigint | undefined
+  readonly bank?: string
+  readonly isGenuine?: boolean
+  /** Returns blocks that the thief signs while the payment is queued. */
+  readonly steal?: (payment: PresentedPayment, unsigned: PresentedPayment) => PresentedPayment[][]
+}
+
 /**
  * A vendor shows an auditor that has no money an approval that its store lacks, for two tokens. Then the key is revoked,
  * and money arrives.
  */
-async function afterShowing({ amount, isGenuine = false }: { amount?: bigint | undefined; isGenuine?: boolean }) {
+async function afterShowing({ amount, isGenuine = false, bank = 'bank', steal }: Showing) {
   const world = await startWorld(1n)
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0 }, store)
-  const user = await world.user(2)
-  const payment = world.pay(user, isGenuine ? user.tokens : user.tokens.map(altered))
+  const user = await world.user(3)
+  const tokens = user.tokens.slice(0, 2)
+  const payment = world.pay(user, isGenuine ? tokens : tokens.map(altered))
   const digest = world.digest(payment)
   const { network, fingerprint: signer, key } = robbed.home
   const heading = { network, signer, payload: digest, time: Date.now() }
   const payee = world.vendor.key.publicKey
   const approval = signStatement({ kind: 'authorization', ...heading, answer: 'approved', reason: '', block: 0 }, key)
-  const transfer = amount && signStatement({ kind: 'transfer', ...heading, bank: 'bank', payee, amount }, key)
-  const shown = { authorization: statementToJson(approval), transfer: transfer ? statementToJson(transfer) : undefined }
+  const order = (amount: bigint, bank: string) =>
+    signStatement({ kind: 'transfer', ...heading, bank, payee, amount }, key)
+  const shown = {
+    authorization: statementToJson(approval),
+    transfer: amount ? statementToJson(order(amount, bank)) : undefined,
+  }
   const presented = { ...world.presented(user, payment), shown }
   await robbed.intake.present(presented, world.vendor.certificate)
-  await robbed.flush()
+  if (!steal) await robbed.flush()
   await robbed.close()
+  const unsigned = { ...world.pay(user, user.tokens.slice(2)), signature: new Uint8Array(64) }
+  for (const block of steal?.(payment, unsigned) ?? []) decideBlock(world.net.ledger, user.identity.key, block)
 
   const home = await rekey(world, robbed.home)
   const start = async () => {
-    const auditor = await world.auditorAt(home, store)
+    const auditor = await world.auditorAt(home, store, steal !== undefined)
     world.onClose(() => auditor.close())
     return auditor
   }
@@ -196,7 +212,7 @@ async function afterShowing({ amount, isGenuine = false }: { amount?: bigint | u
   await world.bank.deposit(world.bank.accountOf(home.certificate), createAmount(100_000n), 'later income')
   await auditor.flush()
   const received = (): bigint => world.bank.account(toHex(payee)).balance
-  return { world, auditor, start, digest, presented, transfer, received }
+  return { world, auditor, start, digest, presented, order, received }
 }
 
 it.for([
@@ -213,9 +229,13 @@ it.for([
   },
 )
 
-it('cancels a frozen transfer for good, and takes it out of all its books', async () => {
-  const { world, auditor, start, digest, presented, received } = await afterShowing({ amount: 50_000n })
-  expect(await booksJson(auditor)).toMatchObject({ decided: { paid: 50_000n } })
+it.for<[string, Showing, bigint]>([
+  ['is in a block', {}, 50_000n],
+  ['the thief has put into two', { steal: payment => [[payment], [payment]] }, 100_000n],
+  ['names no real bank', { bank: 'nobank' }, 50_000n],
+])('cancels a frozen transfer that %s, and takes it out of all its books', async ([, showing, paid]) => {
+  const { world, auditor, start, digest, presented, received } = await afterShowing({ amount: 50_000n, ...showing })
+  expect(await booksJson(auditor)).toMatchObject({ decided: { paid } })
   const rulings = await Promise.allSettled([1, 2].map(() => auditor.frozen.rule(digest, 'cancel')))
   expect(rulings).toMatchObject([{ value: 'cancelled' }, { reason: { code: 'not_found' } }])
   await auditor.close()
@@ -228,17 +248,46 @@ it('cancels a frozen transfer for good, and takes it out of all its books', asyn
   expect((await auditBooks(restarted)).checks.filter(({ holds }) => !holds)).toEqual([])
 })
 
-it('does not cancel a frozen transfer that the bank has paid, nor one about which it cannot ask', async () => {
-  const { world, auditor, digest, transfer, received } = await afterShowing({ amount: 700n })
-  await world.bank.transfer([transfer as SignedStatement<Transfer>], auditor.home.certificate)
-  const url = world.urlOf('bank')
-  world.address('bank', 'http://127.0.0.1:9')
-  await expect(auditor.frozen.rule(digest, 'cancel')).rejects.toMatchObject({ code: 'unreachable' })
-  world.address('bank', url)
-  expect(await auditor.frozen.rule(digest, 'cancel')).toBe('paid_already')
+it.for([
+  ['cancel', 'bank'],
+  ['pay', 'bank'],
+  ['cancel', 'nobank'],
+] as const)(
+  'books what its bank has paid for a frozen transfer, also if told to %s one at %s',
+  async ([ruling, bank]) => {
+    const { world, auditor, digest, order, received } = await afterShowing({ amount: 50_000n, bank })
+    await world.bank.transfer([order(7n, 'bank')], auditor.home.certificate)
+    const url = world.urlOf('bank')
+    world.address('bank', 'http://127.0.0.1:9')
+    await expect(auditor.frozen.rule(digest, ruling)).rejects.toMatchObject({ code: 'unreachable' })
+    world.address('bank', url)
+    expect(await auditor.frozen.rule(digest, ruling)).toBe('paid_already')
+    await auditor.flush()
+    expect([received(), auditor.outbox.openTransfers()]).toEqual([7n, []])
+    expect(await booksJson(auditor)).toMatchObject({ decided: { paid: 7n }, vendors: [{ due: '7', paid: 7n }] })
+  },
+)
+
+it('does not show as received what is in a block for which no bank pays', async () => {
+  const { auditor } = await afterShowing({ amount: 2n, isGenuine: true, steal: (...both) => [both] })
+  expect(await auditor.frozen.list()).toMatchObject([{ amount: 2n, received: 0n }])
+})
+
+it('freezes what it owes for forged tokens in a block that it had taken for one of a lost store', async () => {
+  const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(1)
+  const payment = world.pay(user, [{ ...user.tokens[0]!, index: 1_000 }], { time: 0 })
+  decideBlock(world.net.ledger, user.identity.key, [payment])
+  await until(() => robbed.blockAnswer(user.key, 1))
+  await robbed.close()
+
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
+  world.onClose(() => auditor.close())
+  await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)
   await auditor.flush()
-  expect([received(), auditor.outbox.openTransfers()]).toEqual([700n, []])
-  expect(await booksJson(auditor)).toMatchObject({ vendors: [{ paid: 700n }] })
+  expect(await auditor.frozen.list()).toMatchObject([{ amount: 1n, received: 0n }])
 })
 
 it('tells its operator of a frozen transfer, and pays it when told to', async () => {
