@@ -1,7 +1,7 @@
 // An admitted peer that writes its own frames of yamux.
 import type { Socket } from 'node:net'
 import type { MessageStream } from '@libp2p/interface'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startHost } from '../testing/p2p.ts'
 import { until } from '../testing/waiting.ts'
 import type { Host } from './host.ts'
@@ -33,7 +33,7 @@ async function connect() {
   ours.maConn.socket.pause()
   const isCut = (): boolean => !victim.isConnected(attacker.peerId)
   const send = (bytes: Uint8Array): boolean => ours.muxer.maConn.send(bytes)
-  return { send, socket: ours.maConn.socket, victim, theirs: layersOf(victim, attacker), isCut }
+  return { send, socket: ours.maConn.socket, attacker, victim, theirs: layersOf(victim, attacker), isCut }
 }
 
 const [syn, reset] = [1, 8]
@@ -115,6 +115,20 @@ describe('a connection', () => {
     send(Buffer.concat(Array.from({ length: 5_000 }, (_, at) => header(1, syn | reset, 101 + 2 * at, 0))))
     await until(isCut)
     expect(opened).toBeLessThan(5_000)
+  })
+
+  it.each([
+    ['100 streams', Array.from({ length: 100 }, (_, at) => header(1, syn | reset, 101 + 2 * at, 0))],
+    ['400 farewells', Array<Buffer>(400).fill(header(3, 0, 0, 1))],
+  ])('is cut for %s at once, and no other takes its place while the peer has to wait', async (_, frames) => {
+    const { send, socket, attacker, victim, isCut } = await connect()
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
+    onTestFinished(() => clock.mockRestore())
+    send(Buffer.concat(frames))
+    socket.resume()
+    await until(() => isCut() && !attacker.isConnected(victim.peerId))
+    await attacker.dial(victim.peerId, victim.multiaddrs()).catch(() => {})
+    await until(() => !attacker.isConnected(victim.peerId))
   })
 
   it('pauses, and loses nothing, when a backlog of small packets comes at once', async () => {

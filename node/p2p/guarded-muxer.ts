@@ -13,7 +13,7 @@ interface Decrypting {
   onData(packet: unknown): void
 }
 interface Framing {
-  handleFrame(frame: { readonly header: { readonly flag: number } }): void
+  handleFrame(frame: { readonly header: { readonly type: number; readonly flag: number } }): void
   send(frame: unknown): boolean
   _newStream(...given: unknown[]): MessageStream
 }
@@ -25,9 +25,10 @@ interface Buffering {
 
 /** The flag of pings and new streams. */
 const syn = 1
+const types = { ping: 2, goAway: 3 } as const
 
 /** What they cost, in milliseconds. Timing them would include the handlers of our protocols. */
-const prices = { packet: 0.01, frame: 0.01, syn: 0.5 } as const
+const prices = { packet: 0.01, frame: 0.01, control: 0.5, stream: 2 } as const
 
 /**
  * A stream that nobody reads keeps each frame as a view of its packet, but counts only the frame: one byte can hold
@@ -68,10 +69,13 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
   const handleFrame = muxer.handleFrame.bind(muxer)
   muxer.handleFrame = frame => {
     packets = 0
-    const isSyn = (frame.header.flag & syn) !== 0
+    const { type, flag } = frame.header
+    const isSyn = (flag & syn) !== 0
+    const kind = type === types.goAway || (isSyn && type === types.ping) ? 'control' : isSyn ? 'stream' : 'frame'
     // One packet can open thousands of streams, so a pause would come too late. Throwing cuts the connection.
-    if (isSyn && shares.waitMs(peerId) > networkLimits.peerDebtMs) throw new Error('too many streams or pings')
-    shares.charge(peerId, isSyn ? prices.syn : prices.frame)
+    if (kind !== 'frame' && shares.waitMs(peerId) > networkLimits.peerDebtMs)
+      throw new Error('too many streams or pings')
+    shares.charge(peerId, prices[kind])
     handleFrame(frame)
   }
 
@@ -109,7 +113,7 @@ export class MuxerGuard {
   /** Notes whose a connection is; a muxer is not told. */
   secured({ connection, remotePeer, streamMuxer }: SecuredConnection): void {
     // Our own hosts name the muxer in the handshake.
-    if (!streamMuxer) limitNegotiation(connection, networkLimits.negotiationHeldBytes)
+    if (!streamMuxer) limitNegotiation(connection, networkLimits.handshakeBytes)
     this.#peers.set(connection, remotePeer.toString())
   }
 
@@ -119,8 +123,10 @@ export class MuxerGuard {
       return {
         protocol: factory.protocol,
         createStreamMuxer: connection => {
-          const muxer = factory.createStreamMuxer(connection)
           const peerId = this.#peers.get(connection)!
+          // the first packet of a connection is handled before it can be paused
+          if (this.#shares.waitMs(peerId) > 0) throw new Error('the peer has to wait')
+          const muxer = factory.createStreamMuxer(connection)
           guard(connection as MessageStream & Decrypting, muxer as unknown as Framing, peerId, this.#shares)
           return muxer
         },

@@ -45,6 +45,14 @@ it.runIf(process.platform === 'linux')('silent connections give way to one from 
   expect(silent.filter(({ closed }) => closed)).toHaveLength(1)
 })
 
+it('a handshake that is longer than any honest one is cut off', async () => {
+  const socket = await open(await startHost(1))
+  socket.write('\x13/multistream/1.0.0\n\x07/noise\n')
+  await once(socket, 'data')
+  socket.write(Buffer.alloc(networkLimits.handshakeBytes, 0xff))
+  await until(() => socket.destroyed, networkLimits.upgradeTimeoutMs / 2)
+})
+
 it('a handshake that comes byte by byte is cut off', async () => {
   const socket = await open(await startHost(1))
   socket.write('\x13/multistream/1.0.0\n\x07/noise\n')

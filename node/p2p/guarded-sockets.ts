@@ -10,16 +10,29 @@ interface Reading {
   onData(chunk: { readonly byteLength: number }): void
 }
 
+const admitted = new WeakSet<MultiaddrConnection>()
+
+/** Lets a connection send more than a handshake. */
+export function admitSocket(connection: MultiaddrConnection): void {
+  admitted.add(connection)
+}
+
 /**
- * Limits what a new connection may send. libp2p keeps each read as a buffer of its own, and needs half a second to take
- * a packet out of 40,000 of them. So a peer whose reads stay smaller than any packet is cut off.
+ * Limits what a new connection may send. Noise parses a key of any length, and decodes all that follows a handshake
+ * before anybody is asked who the peer is: ten strangers took five seconds in that way.
+ *
+ * Also, libp2p keeps each read as a buffer of its own, and needs half a second to take a packet out of 40,000 of them.
+ * So a peer whose reads stay smaller than any packet is cut off.
  */
 export function guardSocket(connection: MultiaddrConnection): void {
-  limitNegotiation(connection, networkLimits.negotiationHeldBytes)
+  limitNegotiation(connection, networkLimits.handshakeBytes)
   const reading = connection as unknown as Reading
   const onData = reading.onData.bind(reading)
   let shortBy = 0
+  let early = 0
   reading.onData = chunk => {
+    if (!admitted.has(connection)) early += chunk.byteLength
+    if (early > networkLimits.handshakeBytes) return connection.abort(new Error('a handshake without an end'))
     shortBy = Math.max(0, shortBy + networkLimits.readBytesLeast - chunk.byteLength)
     if (shortBy > networkLimits.readBytesShort) connection.abort(new Error('the peer sends byte by byte'))
     else onData(chunk)

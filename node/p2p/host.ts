@@ -15,7 +15,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { connectionsMax } from '../connections-max.ts'
 import { MuxerGuard } from './guarded-muxer.ts'
-import { guardSocket, Strangers } from './guarded-sockets.ts'
+import { admitSocket, guardSocket, Strangers } from './guarded-sockets.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
 import { noiseCrypto } from './noise-crypto.ts'
@@ -185,10 +185,14 @@ function createNode(
       denyInboundEncryptedConnection: isRefused,
       denyInboundUpgradedConnection(peerId, connection) {
         strangers.delete(connection)
+        admitSocket(connection)
         return isRefused(peerId) || !hasRoom(peerId)
       },
       denyOutboundEncryptedConnection: isRefused,
-      denyOutboundUpgradedConnection: isRefused,
+      denyOutboundUpgradedConnection(peerId, connection) {
+        admitSocket(connection)
+        return isRefused(peerId)
+      },
     },
   })
 }

@@ -23,9 +23,9 @@ export const networkLimits = {
   negotiationTimeoutMs: 10_000,
   /** Messages of a peer in one negotiation: a greeting, and a few proposals. */
   negotiationMessages: 4,
-  /** Bytes that may follow them on a connection, before it has agreed on Noise or on yamux. */
-  negotiationHeldBytes: 4 * KiB,
-  /** And on a stream that the peer has opened. An honest one sends nothing before it has the answer. */
+  /** Bytes that a peer may send before its connection is secured and admitted. A handshake and the first proposals take 600. */
+  handshakeBytes: 2 * KiB,
+  /** Bytes that may follow a negotiation on a stream that the peer has opened. An honest one sends nothing before it has the answer. */
   negotiationStreamBytes: 64 * KiB,
   /** Bytes that reads from a socket have on average at least, half of the shortest packet; and how many may be lacking. */
   readBytesLeast: 16,

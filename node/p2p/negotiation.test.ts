@@ -38,6 +38,7 @@ interface Upgrading {
 async function openBare(victim: Host): Promise<{ stream: Stream; answers: () => Buffer }> {
   const attacker = await startHost(2)
   await attacker.dial(victim.peerId, victim.multiaddrs())
+  await until(() => victim.isConnected(attacker.peerId))
   const stream = await (attacker.connections(victim.peerId)[0] as unknown as Layers).muxer.createStream()
   return { stream, answers: unlimited(stream) }
 }
@@ -67,7 +68,7 @@ describe('a stranger', () => {
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const address = `/ip4/127.0.0.1/tcp/${(server.address() as net.AddressInfo).port}`
     const dialling = (await startHost(1)).dial(peerIdOf(2), [address])
-    await expect(dialling).rejects.toMatchObject({ cause: { message: 'a negotiation without an end' } })
+    await expect(dialling).rejects.toMatchObject({ cause: { message: 'a handshake without an end' } })
   })
 })
 
