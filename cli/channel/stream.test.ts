@@ -212,6 +212,14 @@ describe('a channel over streams', () => {
     expect(world.served).toEqual([1, 2, 3, 1, 2, 3])
   })
 
+  it('ends a stream with a payment that reaches no channel', async () => {
+    const world = await ready()
+    await world.pay(1)
+    await world.client.stop()
+    const payment = world.vendorStore.payment(world.channel, 0)!
+    await world.sendUntilCut([{ type: 'payment', payment }])
+  })
+
   it('reads all units of a turn at once, so that a busy till soon comes to the next', async () => {
     const reading: (() => void)[] = []
     const world = await ready({}, 8)

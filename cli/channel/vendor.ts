@@ -396,7 +396,7 @@ export class ChannelVendor {
     }
     if (state.channel) return state.channel.push({ link, message })
     answer({ type: 'refused', index: 0, reason: 'unknown_channel' })
-    // or such frames would be read without a pause
-    await new Promise(resolve => setImmediate(resolve))
+    // such frames take no turn, so they would be read without a pause
+    await link.close()
   }
 }

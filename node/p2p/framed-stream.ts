@@ -30,6 +30,8 @@ export function isPeersFault(end: StreamEnd): boolean {
 
 export interface FramedStreamOptions {
   frameBytesMax: number
+  /** A lower limit for the peer's frames. */
+  readBytesMax?: number
   /** Bytes and frames that may wait to be written. */
   queueBytesMax: number
   queueFramesMax: number
@@ -67,7 +69,7 @@ export class FramedStream {
   constructor(stream: Stream, options: FramedStreamOptions) {
     this.#stream = stream
     this.#options = options
-    this.#decoder = new FrameDecoder(options.frameBytesMax)
+    this.#decoder = new FrameDecoder(options.readBytesMax ?? options.frameBytesMax)
     this.#isResting = options.rest !== undefined
     void options.rest?.then(() => {
       this.#isResting = false
@@ -133,7 +135,7 @@ export class FramedStream {
     return new Promise(resolve => this.#drainWaiters.push(resolve))
   }
 
-  /** Writes what is queued, then closes. Cuts the stream if that takes too long. */
+  /** Writes what is queued, then closes. Passes on no more frames. Cuts the stream if that takes too long. */
   async close(): Promise<void> {
     if (this.#hasEnded || this.#isClosing) return
     this.#isClosing = true
@@ -205,7 +207,7 @@ export class FramedStream {
   }
 
   readonly #onMessage = (event: StreamMessageEvent): void => {
-    if (this.#hasEnded) return
+    if (!this.isOpen) return
     if (this.#options.onFrame === undefined) {
       this.abort('unexpected')
       return
@@ -248,7 +250,7 @@ export class FramedStream {
 
   #handleBuffered(): void {
     try {
-      while (!this.#hasEnded && !this.#isFull()) {
+      while (this.isOpen && !this.#isFull()) {
         const frame = this.#decoder.next()
         if (frame === undefined) return
         this.#handle(frame)
@@ -290,7 +292,7 @@ export class FramedStream {
 
   /** The peer has written its last byte and all whole frames are handled. Anything left is an incomplete frame. */
   #finishRead(): void {
-    const isTruncated = this.#decoder.bufferedBytes > 0
+    const isTruncated = !this.#isClosing && this.#decoder.bufferedBytes > 0
     if (isTruncated) {
       this.abort('truncated')
       return

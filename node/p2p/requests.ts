@@ -105,8 +105,6 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
     if (kind !== kinds.request || frame.byteLength < requestHeaderBytes)
       throw new MupibError('malformed', 'a fetch frame that is no request')
     const request = frame.subarray(requestHeaderBytes)
-    if (request.byteLength > networkLimits.requestBytes)
-      throw new MupibError('too_large', `a request of ${request.byteLength} bytes`)
     const responseBytesMax = Math.min(view.getUint32(headerBytes), limits.fetchBytes)
     let reply: Uint8Array
     try {
@@ -130,6 +128,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
   await host.handle(protocol, ['validator'], (raw, peerId) => {
     const stream: FramedStream = new FramedStream(raw, {
       frameBytesMax,
+      readBytesMax: requestHeaderBytes + networkLimits.requestBytes,
       queueBytesMax: (networkLimits.requestsPerPeer + 1) * frameBytesMax,
       queueFramesMax: networkLimits.requestsPerPeer + 1,
       inFlightMax: networkLimits.requestsPerPeer,

@@ -215,6 +215,24 @@ describe('client sessions', () => {
     await until(() => received === 100)
   })
 
+  it('hand on nothing more once they are being closed', async () => {
+    let [handled, isOver] = [0, false]
+    const server = await createServer(session => ({
+      onFrame() {
+        handled += 1
+        void session.close()
+      },
+      onClose() {
+        isOver = true
+      },
+    }))
+    const { session } = open(await createClient(2), server)
+    await until(() => session.isUp)
+    for (let count = 0; count < 10; count += 1) session.send(Uint8Array.of(1))
+    await until(() => isOver)
+    expect(handled).toBe(1)
+  })
+
   it('with bad bytes end, cost points, and leave the others alone', async () => {
     const server = await createServer(session => ({ onFrame: frame => void session.send(frame) }))
     const good = await createClient(2)
