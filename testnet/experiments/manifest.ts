@@ -140,10 +140,9 @@ const actions = {
   /** A thief signs token blocks with an auditor's key, or publications with a bank's. When the fault ends, the key is revoked and replaced. */
   stealKey: z.strictObject({
     member: z.enum(['bank', 'bank-2', 'auditor', 'auditor-2']),
-    tricks: z
-      .array(z.enum(thiefTricks))
-      .min(1)
-      .default([...thiefTricks]),
+    tricks: z.array(z.enum(thiefTricks)).default([...thiefTricks]),
+    /** A vendor brings an auditor approvals and transfers that the thief has signed. */
+    accomplice: z.boolean().default(false),
   }),
   /** The party names the other bank, and its own one again when the fault ends. */
   changeBank: z.strictObject({

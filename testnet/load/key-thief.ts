@@ -11,6 +11,7 @@ import { type SignedRecord, signRecord } from '../../proto/records.ts'
 import type { Actor, NetworkFiles } from '../network/folders.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
+import type { Accomplice } from './accomplice.ts'
 import type { GenesisClient } from './genesis-client.ts'
 import { unlessBug } from './shopper.ts'
 import { stolenBlock } from './thief.ts'
@@ -20,7 +21,7 @@ const lookEveryMs = 20
 const publishEveryMs = 150
 const dayMs = 86_400_000
 
-/** Share of the overheard payments that lead to a block. */
+/** Share of the overheard payments that lead to a block, and of those that lead to a claim. */
 const theftShare = 0.4
 
 const unsigned = (payment: PresentedPayment): PresentedPayment => ({
@@ -47,6 +48,8 @@ export interface KeyTheft {
   /** Those whose payments to an auditor are overheard. */
   readonly users: readonly WalletShopper[]
   readonly tricks: readonly (keyof typeof tricks)[]
+  /** Brings the auditor what the thief has approved. */
+  readonly accomplice: Accomplice | undefined
   readonly random: SeededRandom
   /** Hears of each record before it is submitted. */
   readonly onRecord: (record: Digest) => void
@@ -66,11 +69,13 @@ async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletSho
     const last = await thief.ledger.sequenceHead('tokenBlock', payment.holder)
     await submit(thief, theft, stolenBlock(thief, payment, last, { w0: 100, pending: random.fraction() < 0.5 }))
   }
+  const isDrawn = (): boolean => !signal.aborted && random.fraction() < theftShare
   for (; !signal.aborted; await pause(lookEveryMs, signal))
     for (const entry of user.wallet.book.openEntries) {
       if (entry.kind !== 'payment' || entry.payment.auditor !== thief.name || heard.has(entry.number)) continue
       heard.set(entry.number, entry.payment)
-      if (!signal.aborted && random.fraction() < theftShare) await steal(entry.payment).catch(unlessBug)
+      if (theft.tricks.length > 0 && isDrawn()) await steal(entry.payment).catch(unlessBug)
+      if (theft.accomplice && isDrawn()) await theft.accomplice.claim(thief, entry.payment, random).catch(unlessBug)
     }
 }
 

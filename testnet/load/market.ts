@@ -19,7 +19,8 @@ import { toHex } from '../../proto/bytes.ts'
 import { assert } from '../../proto/errors.ts'
 import { type Presentation, signStatement, statementToJson } from '../../proto/statements.ts'
 import { bankOperator } from '../network/accounts.ts'
-import type { Actor, NetworkFiles } from '../network/folders.ts'
+import { type Actor, actorNamed, type NetworkFiles, withVendor } from '../network/folders.ts'
+import { makeVendor } from '../network/vendors.ts'
 
 /** Calls a service as its operator. */
 export type Operator = ReturnType<typeof ownService>
@@ -94,14 +95,33 @@ export async function openUser(
   return home
 }
 
+/** A vendor without a till. It is not among the network's vendors, whose sales have to match the auditors' books. */
+export interface Outsider {
+  readonly actor: Actor
+  readonly home: VendorHome
+}
+
+/** Gives such a vendor its certificate and its folder, but no account. */
+export async function createOutsider(files: NetworkFiles, name: string): Promise<Outsider> {
+  const folder = path.join(files.dir, name)
+  const actor = {
+    ...actorNamed(withVendor(files, name), name),
+    folder,
+    configFile: path.join(folder, 'config.json'),
+    certificateFile: path.join(folder, 'certificate.pem'),
+  }
+  await makeVendor(files, actor, [])
+  return { actor, home: openVendorHome(folder) }
+}
+
 /** Double selling: presents a payment again, in the vendor's name and under a new signature. */
 export function sellAgain({ certificate, servicesFile }: WalletHome, payment: PresentedPayment): Promise<void> {
   const home = openVendorHome(path.join(path.dirname(servicesFile), 'vendors', payment.details.vendor))
   return present(home, { certificate: certificate.der, payment })
 }
 
-/** Presents a payment to its auditor, without a till. */
-export async function present(home: VendorHome, given: UserPayment): Promise<void> {
+/** Presents a payment to its auditor, without a till; `shown` is what the auditor has signed about it before. */
+export async function present(home: VendorHome, given: UserPayment, shown: object = {}): Promise<void> {
   const { payment } = given
   const { auditor } = payment
   const presentation: Presentation = {
@@ -116,6 +136,7 @@ export async function present(home: VendorHome, given: UserPayment): Promise<voi
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots) }
   const body = {
     ...userPaymentToJson(given),
+    ...shown,
     presentation: statementToJson(signStatement(presentation, home.key)),
   }
   await signedCall(caller, serviceNamed(home.servicesFile, auditor, 'auditor'), 'POST', '/payments', body)

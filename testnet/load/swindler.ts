@@ -1,21 +1,19 @@
 // A vendor that takes the money and signs a refusal. It presents each payment to its auditor all the same, at once or
 // around its deadline, when the user asks the auditor to free the tokens (U3).
 import { setMaxListeners } from 'node:events'
-import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { identityOf } from '../../cli/shared/actor-home.ts'
 import { CertificateChecks, certificateToText } from '../../cli/shared/identity.ts'
 import { paymentDigest, type UserPayment, userPaymentFromJson } from '../../cli/shared/payment.ts'
 import { bodyLimits, createServer, listen } from '../../cli/shared/server.ts'
-import { openVendorHome, type VendorHome } from '../../cli/vendor/home.ts'
+import type { VendorHome } from '../../cli/vendor/home.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { openAccounts } from '../network/accounts.ts'
-import { actorNamed, type NetworkFiles, withVendor } from '../network/folders.ts'
-import { makeVendor } from '../network/vendors.ts'
+import type { NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
-import { present } from './market.ts'
+import { createOutsider, present } from './market.ts'
 import { unlessBug } from './shopper.ts'
 import type { Purchase } from './trace/trace.ts'
 
@@ -47,18 +45,10 @@ export class Swindler {
 
   /** Gives the vendor a certificate and an account, and lets it listen. */
   static async open(network: NetworkFiles, seed: number): Promise<Swindler> {
-    // not among the vendors, whose sales have to match the auditors' books
-    const folder = join(network.dir, name)
-    const actor = {
-      ...actorNamed(withVendor(network, name), name),
-      folder,
-      configFile: join(folder, 'config.json'),
-      certificateFile: join(folder, 'certificate.pem'),
-    }
-    await makeVendor(network, actor, [])
+    const { actor, home } = await createOutsider(network, name)
     await openAccounts(network, [actor])
     const auditors = network.auditors.map(auditor => auditor.name)
-    const swindler = new Swindler(openVendorHome(actor.folder), auditors, seed)
+    const swindler = new Swindler(home, auditors, seed)
     swindler.#address = `${name}@${await listen(swindler.#server, { host: '127.0.0.1', port: 0 })}`
     return swindler
   }

@@ -108,7 +108,11 @@ function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor
     every: undefined,
   }
   const tricks = random.shuffle([...thiefTricks]).slice(random.below(thiefTricks.length))
-  return withTimeToRecover({ ...manifest, faults: [...others, { ...when, action: 'stealKey', member, tricks }] })
+  const accomplice = random.chance(0.6)
+  // the auditor stops at the first block of a thief, and would take few claims
+  const isQuiet = accomplice && random.chance(0.6)
+  const theft: Fault = { ...when, action: 'stealKey', member, tricks: isQuiet ? [] : tricks, accomplice }
+  return withTimeToRecover({ ...manifest, faults: [...others, theft] })
 }
 
 /** Faults of the bank hit either of two, and most of the time somebody goes to and fro between them. */

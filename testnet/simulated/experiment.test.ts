@@ -153,7 +153,7 @@ describe('every rule holds in spite of faults', () => {
     const seen = await run({
       network: { validators: 1, paymentTime: '3s' },
       load: { users: 2, vendors: 1, rate: 20, probes: 1, deadline: '1s' },
-      faults: [{ for: '600ms', stealKey: { member: 'auditor', tricks: ['unsigned', 'ahead'] } }],
+      faults: [{ for: '600ms', stealKey: { member: 'auditor', tricks: ['unsigned', 'ahead'], accomplice: true } }],
       phases: { warmUp: '300ms', faults: '900ms', settle: '2s' },
     })
     expect(broken(seen)).toEqual([])
@@ -162,6 +162,7 @@ describe('every rule holds in spite of faults', () => {
       event => event.type === 'record' && !event.refusal && stolen.includes(event.digest),
     )
     expect(taken.length).toBeGreaterThan(1)
+    expect(seen.history).toContainEqual(expect.objectContaining({ type: 'accomplice', paid: '0' }))
     expect(seen.history).toContainEqual(expect.objectContaining({ type: 'money' }))
   })
 

@@ -66,6 +66,8 @@ export class Field {
   readonly revoked = new Set<string>()
   /** Members whose key a thief can still use. A recovery would take its records for their own. */
   readonly robbed = new Set<string>()
+  /** What faults leave to do once all payments are answered. */
+  readonly lastSteps: (() => Promise<void>)[] = []
   /** Auditors that are no members any more, and whose books nobody can read. */
   readonly removed = new Set<string>()
   /** Vendors with a new key and auditors that have joined: their accounts were opened during the run. */

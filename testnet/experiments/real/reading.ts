@@ -76,6 +76,7 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
       leave(`the channels are not counted: ${unlessBug(error).message}`)
     })
   }
+  for (const step of isDeciding ? run.field.lastSteps : []) await step().catch(error => leave(unlessBug(error).message))
   const isFlushed = isDeciding && (await flushAll(marketOf(run)))
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
   if (!(await atMost(limitMs, checked))) leave('a restored wallet has unchecked tokens')

@@ -225,4 +225,9 @@ export const formerBugs: readonly PlantedBug[] = [
       'new Set((isSigned.includes(false) && BUG ? transactions : counted).map(({ payload }) => payload))',
     ),
   ),
+  bug(
+    'thiefs-transfer-paid',
+    'an auditor pays after the revocation what a vendor had shown it under the stolen key',
+    change('cli/auditor/outbox.ts', 'members.isRevoked(shownUnder)', 'members.isRevoked(shownUnder) && !BUG'),
+  ),
 ]

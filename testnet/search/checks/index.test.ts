@@ -40,6 +40,11 @@ test('whoever alters a token is charged for it', () => {
   expect(broken(charging(0))).toEqual(['altered tokens are charged to whoever spends them'])
 })
 
+test('a thief’s vendor gets nothing after the revocation', () => {
+  expect(broken({ type: 'accomplice', user: '', paid: '0', frozen: 2 })).toEqual([])
+  expect(broken({ type: 'accomplice', user: '', paid: '3', frozen: 0 })).toHaveLength(1)
+})
+
 test('a duplicate names the record that consumed the token', () => {
   expect(broken(record('tokenBlock', 1, { unfounded: [] }))).toEqual([])
   expect(broken(record('tokenBlock', 1, { unfounded: ['bank-1-0'] }))).toHaveLength(1)

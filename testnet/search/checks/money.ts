@@ -44,8 +44,10 @@ const exposureBounded: Checker = run => {
   const known = new Map<string, number[]>()
   const harmed = harmedIn(run)
   const stolen = stolenIn(run)
+  // a thief approves as much as it likes
+  const thieves = new Set([...eventsOf(run, 'accomplice')].map(({ user }) => user))
   for (const { user = '', block, signer, number, refusal, digest } of eventsOf(run, 'record')) {
-    if (!block || refusal !== undefined) continue
+    if (!block || refusal !== undefined || thieves.has(user)) continue
     const { tokens, pending, gammaBefore, gammaAfter, w0 } = block
     const status = statuses.get(user) ?? { w0: w0 ?? 0, blockSize: w0 ?? 0 }
     const ofAuditor = known.get(`${signer}/${user}`) ?? []
@@ -113,6 +115,17 @@ const honestNeverBlamed: Checker = run => {
       inquiry.broken(`${auditor} finds ${kind} in payment ${brief(payment)}, which is honest`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'token block'))
+  return inquiry.finding()
+}
+
+/** I6: what was signed with a stolen key brings no money once the key is revoked. */
+const thievesUnpaid: Checker = run => {
+  const inquiry = new Inquiry('I6', 'an auditor pays nothing for a thief after the revocation')
+  for (const { paid, frozen } of eventsOf(run, 'accomplice')) {
+    inquiry.checked += frozen
+    if (paid !== '0') inquiry.broken(`the thief's vendor is paid ${paid}`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'frozen transfer'))
   return inquiry.finding()
 }
 
@@ -210,6 +223,7 @@ export const moneyCheckers = [
   exposureBounded,
   waitingDecided,
   honestNeverBlamed,
+  thievesUnpaid,
   alteredCharged,
   duplicatesFounded,
   windowsKept,

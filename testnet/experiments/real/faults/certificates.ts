@@ -6,6 +6,7 @@ import * as authority from '../../../../cli/authority/authority.ts'
 import { readOwnCertificate } from '../../../../cli/shared/actor-home.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
+import { Accomplice } from '../../../load/accomplice.ts'
 import { useStolenKey } from '../../../load/key-thief.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
@@ -138,11 +139,23 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
   return { nodes: [member], text: `${member} admitted with a new key`, end: nothingToEnd }
 }
 
-export const stealKey: Begin<'stealKey'> = async (context, { member, tricks }) => {
+/** The accomplice tries to collect, and the auditor's operator cancels whatever the theft has frozen. */
+async function cancelFrozen({ network, recorder }: FaultContext, name: string, accomplice: Accomplice): Promise<void> {
+  const paid = await accomplice.collect(network, name)
+  const auditor = network.auditors.get(name)!
+  const frozen = await auditor<{ readonly payment: string }[]>('GET', '/frozen')
+  for (const { payment } of frozen) await auditor('POST', `/frozen/${payment}/cancel`, {})
+  recorder.see({ type: 'accomplice', user: accomplice.user, paid: String(paid), frozen: frozen.length })
+}
+
+export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, accomplice: hasAccomplice }) => {
   const { field, purchases, random, recorder, signal } = context
   const revoked = new AbortController()
   const onRecord = (record: string): void => recorder.see({ type: 'stolen', record })
-  const theft = { owner: field.actor(member), users: purchases.honest, tricks, random, onRecord }
+  const owner = field.actor(member)
+  const accomplice = hasAccomplice && owner.kind === 'auditor' ? await Accomplice.create(field.files) : undefined
+  if (accomplice) field.lastSteps.push(() => cancelFrozen(context, member, accomplice))
+  const theft = { owner, users: purchases.honest, tricks, accomplice, random, onRecord }
   field.robbed.add(member)
   const using = useStolenKey(field.files, { ...theft, signal: AbortSignal.any([signal, revoked.signal]) }).catch(
     error => recorder.see({ type: 'bug', node: 'thief', text: String(error) }),

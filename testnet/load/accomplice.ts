@@ -1,0 +1,67 @@
+// A vendor who works with the thief of an auditor's key. It brings the auditor approvals that the thief has signed, as a
+// till does after the loss of a store. It opens its account only after the revocation, so it must get nothing.
+import { randomBytes } from 'node:crypto'
+import { informationDigest } from '../../cli/shared/information.ts'
+import type { PresentedPayment } from '../../cli/shared/payment.ts'
+import { openWalletHome } from '../../cli/wallet/home.ts'
+import { createWallet } from '../../cli/wallet/operations.ts'
+import type { WalletHome } from '../../cli/wallet/wallet.ts'
+import { toHex } from '../../proto/bytes.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { openAccounts } from '../network/accounts.ts'
+import type { NetworkFiles } from '../network/folders.ts'
+import type { SeededRandom } from '../shared/random.ts'
+import type { GenesisClient } from './genesis-client.ts'
+import { createOutsider, type Market, type Outsider, present, statementAt } from './market.ts'
+import { Purse } from './purse.ts'
+
+export class Accomplice {
+  readonly #vendor: Outsider
+  readonly #user: WalletHome
+
+  private constructor(vendor: Outsider, user: WalletHome) {
+    this.#vendor = vendor
+    this.#user = user
+  }
+
+  /** Has the authority certify the vendor, and a user who signs its payments. */
+  static async create(files: NetworkFiles): Promise<Accomplice> {
+    await createWallet(files.dir, 'straw-user')
+    return new Accomplice(await createOutsider(files, 'accomplice'), openWalletHome(files.dir, 'straw-user'))
+  }
+
+  /** That user's key, in hex. */
+  get user(): string {
+    return toHex(this.#user.key.publicKey)
+  }
+
+  /** Presents a payment like one that was overheard, with copies of its tokens. Throws what the auditor says. */
+  async claim(thief: GenesisClient, { tokens, details }: PresentedPayment, random: SeededRandom): Promise<void> {
+    const { network, key, certificate } = this.#user
+    const { home } = this.#vendor
+    const holder = key.publicKey
+    const own = { ...details, vendor: home.name, nonce: randomBytes(16).toString('hex') }
+    const copies = tokens.map(token => ({ ...token, group: { ...token.group, holder } }))
+    const time = Date.now()
+    const information = informationDigest(network, own)
+    const signed = new Purse(network, key).sign(copies, { auditor: thief.name, time, information })
+    const about = { ...thief.heading, payload: signed.digest, time }
+    const approval = { kind: 'authorization', ...about, answer: 'approved', reason: '', block: 0 } as const
+    const amount = random.pick([0n, details.price, 1_000_000n])
+    const transfer = { kind: 'transfer', ...about, bank: home.own.bank, payee: home.key.publicKey, amount } as const
+    const shown = {
+      authorization: statementToJson(signStatement(approval, thief.key)),
+      ...(random.fraction() < 0.7 && { transfer: statementToJson(signStatement(transfer, thief.key)) }),
+    }
+    await present(home, { certificate: certificate.der, payment: { ...signed, holder, details: own } }, shown)
+  }
+
+  /** Opens its accounts, and has the auditor send what is open. Returns what it has then, in minor units. */
+  async collect({ files, banks, auditors }: Market, auditor: string): Promise<bigint> {
+    await openAccounts(files, [this.#vendor.actor])
+    await auditors.get(auditor)!('POST', '/flush', {})
+    const key = toHex(this.#vendor.home.key.publicKey)
+    const statements = await Promise.all([...banks.values()].map(bank => statementAt(bank, key)))
+    return statements.flatMap(({ rows }) => rows).reduce((sum, { amount }) => sum + BigInt(amount), 0n)
+  }
+}
