@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
 import { connectionsMax } from '../connections-max.ts'
+import { buildValidator } from './schemas.ts'
 
 /** Options for Fastify; times in milliseconds. */
 export const httpServerOptions = {
@@ -13,6 +14,7 @@ export const httpServerOptions = {
   requestTimeout: 60_000,
   /** Our schemas are not checked against the schema of schemas, which takes 50 ms at a start. */
   ajv: { customOptions: { validateSchema: false } },
+  schemaController: { compilersFactory: { buildValidator } },
   http: { headersTimeout: 10_000, connectionsCheckingInterval: 5_000 },
 } as const
 

@@ -32,7 +32,6 @@ const everywhere: Readonly<Record<string, string>> = {
 const forOurs: Readonly<Record<string, string>> = {
   '@chainsafe/libp2p-noise': 'noise.ts',
   child_process: 'child-process.ts',
-  fastify: 'fastify.ts',
   fs: 'fs.ts',
   'fs/promises': 'fs-promises.ts',
   'lru-cache': 'lru-cache.ts',

@@ -1,6 +1,5 @@
-// The package `fastify` of the simulated build: all processes of one kind have the same schemas, and compiling them takes long.
+// Compiles each schema once in a process. That takes milliseconds, and many routes and servers have the same ones.
 import ajvCompiler from '@fastify/ajv-compiler'
-import Fastify, { type FastifyServerOptions } from 'fastify'
 
 type Compile = ReturnType<ReturnType<typeof ajvCompiler>>
 
@@ -8,8 +7,8 @@ const build = ajvCompiler()
 const builders = new Map<string, Compile>()
 const compiled = new Map<string, ReturnType<Compile>>()
 
-/** Gives each schema the validator that was made for its like. */
-const buildValidator = (schemas: unknown, options: unknown): Compile => {
+/** Fastify's factory of validators, but a schema gets the one that was made for its like. */
+export function buildValidator(schemas: unknown, options: unknown): Compile {
   const kind = JSON.stringify([schemas, options])
   const compile = builders.get(kind) ?? build(schemas as never, options as never)
   builders.set(kind, compile)
@@ -20,6 +19,3 @@ const buildValidator = (schemas: unknown, options: unknown): Compile => {
     return known
   }) as Compile
 }
-
-export default (options: FastifyServerOptions = {}) =>
-  Fastify({ ...options, schemaController: { compilersFactory: { buildValidator } } } as FastifyServerOptions)
