@@ -2,6 +2,7 @@
 
 import { layOutTokens } from '../../node/ledger/form.ts'
 import type { TestLedger, TestNetwork } from '../../node/testing/client.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
@@ -15,6 +16,10 @@ import type { Identity } from '../shared/identity.ts'
 import type { HolderPayment } from '../shared/payment.ts'
 import { userKey } from './homes.ts'
 
+/** Issuing takes milliseconds, so networks share certificates. Within one, every call returns another. */
+const issued = new Map<string, Uint8Array[]>()
+const usedIn = new WeakMap<TestNetwork, Set<Uint8Array>>()
+
 /** Creates a party with a certificate of the network's authority, by default with the key of `userKey`. */
 export async function identify(
   net: TestNetwork,
@@ -27,8 +32,17 @@ export async function identify(
   const { notBefore, notAfter } = roots[0]!.facts
   const issuer = { issuer: roots[0]!, issuerKey: keyOf('authority') }
   const named = { name, role, publicKey: key.publicKey, replacedKeys }
-  const certificate = await issueCertificate({ ...issuer, ...named, notBefore, notAfter })
-  return { network: net.ledger.network, key, certificate, roots }
+  const about = `${roots[0]!.facts.fingerprint} ${role} ${name} ${toHex(key.publicKey)} ${replacedKeys}`
+  const earlier = issued.get(about) ?? []
+  const used = usedIn.get(net) ?? new Set()
+  issued.set(about, earlier)
+  usedIn.set(net, used)
+  const der =
+    earlier.find(unused => !used.has(unused)) ??
+    (await issueCertificate({ ...issuer, ...named, notBefore, notAfter })).der
+  if (!earlier.includes(der)) earlier.push(der)
+  used.add(der)
+  return { network: net.ledger.network, key, certificate: parseCertificate(der), roots }
 }
 
 /** Makes the ledger end the membership of the first bank or auditor in genesis. */
