@@ -90,6 +90,21 @@ it.each([
   expect(await parsedOf(packet)).toEqual(counts)
 })
 
+it('stops reading at a pipelined request also if the one before is answered already', async () => {
+  let handled = 0
+  const server = http.createServer((_request, response) => response.end(String(++handled)))
+  const socket = await sendTo(server, 'GET / HTTP/1.1\r\nhost: a\r\ncontent-length: 1\r\n\r\nx'.repeat(100))
+  await until(() => socket.destroyed || handled > 1, 5_000)
+  expect(handled).toBe(1)
+})
+
+it.each([
+  ['blank lines', '\r\n'.repeat(100_000)],
+  ['spaces', `GET / HTTP/1.1\r\nhost:${' '.repeat(200_000)}`],
+])('stops reading at %s without an end', async (_, packet) => {
+  expect(await parsedOf(packet)).toEqual([0, 0])
+})
+
 it('keeps few of the headers of a request that never ends them', async () => {
   const server = http.createServer()
   const packet = `GET / HTTP/1.1\r\n${'a:\r\n'.repeat(10_000)}`

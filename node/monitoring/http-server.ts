@@ -91,7 +91,12 @@ function discardSlowly(server: Server): void {
 
 /** What Node's server adds to a socket. */
 interface Parsed {
-  readonly parser: { onIncoming(request: IncomingMessage, keepAlive: boolean): number }
+  readonly parser: {
+    onIncoming(request: IncomingMessage, keepAlive: boolean): number
+    /** Under `kOnExecute`: called after each read. */
+    [hook: number]: ((...given: unknown[]) => void) | undefined
+    readonly constructor: { readonly kOnExecute: number }
+  }
   /** The response that is under way. */
   readonly _httpMessage?: object | null
 }
@@ -100,6 +105,9 @@ interface Parsed {
 const headersMax = 100
 /** Several times as long as any of our paths. */
 const urlCharsMax = 2_048
+
+/** Bytes that may come before the headers of a request are complete. Node's limit leaves out blank lines and spaces. */
+const headBytesMax = 64 * 1024
 
 /** Makes Node's parser stop with an error; the caller gets status 400, and the connection is closed. */
 const stopParsing = -1
@@ -111,9 +119,19 @@ const stopParsing = -1
 function takePlainRequests(socket: Socket & Parsed): void {
   const { parser } = socket
   const { onIncoming } = parser
+  const { kOnExecute } = parser.constructor
+  const onExecute = parser[kOnExecute]
+  let [begunAt, bodyBytes] = [0, 0]
+  parser[kOnExecute] = (...given) => {
+    onExecute?.(...given)
+    if (socket.bytesRead > begunAt + bodyBytes + headBytesMax) socket.destroy()
+  }
   parser.onIncoming = (request, keepAlive) => {
-    // Node queues the response to a pipelined request, and never closes it if the caller hangs up.
-    if (socket._httpMessage) socket.destroy()
+    // Node queues the response to a pipelined request, and never closes it if the caller hangs up. If the request
+    // before has a body, it may have been answered in the middle of the same read.
+    if (socket._httpMessage || socket.bytesRead === begunAt) socket.destroy()
+    begunAt = socket.bytesRead
+    bodyBytes = Number(request.headers['content-length'] ?? 0)
     // Node hides further headers from us, yet obeys them.
     if (request.rawHeaders.length >= 2 * headersMax) return stopParsing
     // The router parses a query before anybody is charged.
