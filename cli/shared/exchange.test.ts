@@ -131,6 +131,23 @@ describe('a service that is faulty', () => {
     await expect(ask(url)).rejects.toMatchObject({ code: 'too_large' })
   })
 
+  it.each([
+    ['chunks', `${chunked}${'1\r\nx\r\n'.repeat(10_000)}`],
+    ['replies', `${done}${'HTTP/1.1 204\r\n\r\n'.repeat(3_900)}`],
+  ])('cannot have thousands of %s parsed that it sends at once', async (_, reply) => {
+    const url = await serve(({ socket }) => socket.write(reply))
+    const parts = vi.spyOn(http.IncomingMessage.prototype, 'push')
+    onTestFinished(() => parts.mockRestore())
+    await ask(url, { replyBytesMax: 100_000 }).catch(() => {})
+    expect(parts.mock.calls.length).toBeLessThan(1_000)
+  })
+
+  it('cannot send more headers because the body may be long', async () => {
+    const interim = `HTTP/1.1 102 Processing\r\n${'a:\r\n'.repeat(10_000)}\r\n`
+    const url = await serve(({ socket }) => socket.write(interim + done))
+    await expect(ask(url, { replyBytesMax: 100_000 })).rejects.toMatchObject({ code: 'too_large' })
+  })
+
   it('cannot keep a connection open by answering a request that it never reads', async () => {
     const url = await serve(({ socket }) => socket.pause().write(done))
     const destroy = vi.spyOn(http.ClientRequest.prototype, 'destroy')

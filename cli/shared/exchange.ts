@@ -124,8 +124,9 @@ function createMeter(bodyBytesMax: number, refuse: (what: string) => void) {
   let reads = 0
   let parts = 0
   let received = 0
+  let bytesMax: number = framing.bytes
   const check = (pieces: number): void => {
-    if (received > 2 * bodyBytesMax + framing.bytes) refuse('with too much padding')
+    if (received > bytesMax) refuse('with too much padding')
     else if (pieces > framing.pieces + received / framing.bytesPerPiece) refuse('in too many pieces')
   }
   return {
@@ -134,6 +135,25 @@ function createMeter(bodyBytesMax: number, refuse: (what: string) => void) {
       check(++reads)
     },
     onPart: (): void => check(++parts),
+    /** From now on, the body may follow. */
+    onHead(): void {
+      bytesMax += 2 * bodyBytesMax
+    },
+  }
+}
+
+/** Bytes that Node's parser gets at once. */
+const sliceBytes = 4 * 1024
+
+/** Hands on each read in slices, and no more once the connection has ended. One can hold 10,000 chunks or replies. */
+function readInSlices(socket: Socket): void {
+  const emit = socket.emit.bind(socket) as (type: string | symbol, ...given: unknown[]) => boolean
+  socket.emit = (type: string | symbol, ...given: unknown[]) => {
+    if (type !== 'data') return emit(type, ...given)
+    const read = given[0] as Buffer
+    for (let at = 0; at < read.length && !socket.destroyed; at += sliceBytes)
+      emit(type, read.subarray(at, at + sliceBytes))
+    return true
   }
 }
 
@@ -165,10 +185,14 @@ function attempt(
       reject(new MupibError('too_large', `${url} answers ${what}`))
       request.destroy()
     }
-    const { onData, onPart } = createMeter(replyBytesMax, refuse)
-    request.once('socket', socket => socket.off('data', cutIdle).prependListener('data', onData))
+    const { onData, onPart, onHead } = createMeter(replyBytesMax, refuse)
+    request.once('socket', socket => {
+      if (!request.reusedSocket) readInSlices(socket)
+      socket.off('data', cutIdle).prependListener('data', onData)
+    })
     request.on('information', onPart)
     request.once('response', response => {
+      onHead()
       if (response.statusCode === 408) {
         reject(new Unanswered(request.reusedSocket))
         // if the connection were kept, the service could have the request repeated on it without end
@@ -181,8 +205,13 @@ function attempt(
         chunks.push(chunk)
         bytes += chunk.length
         if (bytes > replyBytesMax) refuse(`more than ${replyBytesMax} bytes`)
-        else onPart()
       })
+      // counted as they are parsed: the events come only after the whole read
+      const push = response.push.bind(response)
+      response.push = part => {
+        onPart()
+        return push(part)
+      }
       response.on('error', reject)
       response.once('end', () => {
         if (request.writableFinished) request.socket?.off('data', onData).on('data', cutIdle)
