@@ -1,4 +1,5 @@
 import { RPC } from '@chainsafe/libp2p-gossipsub/message'
+import type { Stream } from '@libp2p/interface'
 import protobuf from 'protobufjs/minimal.js'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import {
@@ -334,6 +335,25 @@ describe('gossip', () => {
     await until(() => a.gossip.subscribers('blocks').length === 0)
     await openRaw(b, a)
     await until(() => clogged.writeBufferLength === 0)
+  })
+
+  it('keeps few of the streams that it has given up, if the peer never closes them', async () => {
+    withoutTimeShares()
+    const [a] = (await network(1)) as [Node]
+    const { host } = await createTestHost(2, validators(2), { networkTag: 'abcd1234' })
+    const streams: Stream[] = []
+    await host.handle('/meshsub/1.2.0', ['validator'], stream => void streams.push(stream))
+    await host.start()
+    await host.dial(a.host.peerId, a.host.multiaddrs())
+    while (streams.length < 6) {
+      const { length } = streams
+      const raw = await host.connections(a.host.peerId)[0]!.newStream('/meshsub/1.2.0')
+      await until(() => streams.length > length)
+      raw.send(Uint8Array.of(0xff, 0xff, 0xff, 0x7f))
+      await until(() => streams.at(-1)!.remoteWriteStatus === 'closed')
+      raw.abort(new Error('done'))
+    }
+    await until(() => streams.filter(({ status }) => status === 'open').length <= 2, 5_000)
   })
 
   it('restores a stream that was lost while the connection stands', async () => {

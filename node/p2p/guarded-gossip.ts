@@ -25,9 +25,11 @@ export function openStreamsApart(sub: GossipSub, outgoing: (peerId: string) => r
   router.createOutboundStream = (peer, connection) => {
     const peerId = peer.toString()
     if (opening.has(peerId) || router.streamsOutbound.has(peerId)) return
-    // Those that it has given up stay until the peer reads them. The empty ones close by themselves: a reset would
-    // make an honest peer give up its own.
-    for (const earlier of outgoing(peerId)) if (earlier.writeBufferLength > 0) earlier.abort(new Error('replaced'))
+    // Those that it has given up stay until the peer has read and closed them, and keep what it writes. The last one is
+    // left to that if it is empty: a reset would make an honest peer give up its own.
+    const earlier = outgoing(peerId)
+    for (const stream of earlier)
+      if (stream !== earlier.at(-1) || stream.writeBufferLength > 0) stream.abort(new Error('replaced'))
     opening.add(peerId)
     // it logs its errors, and never rejects
     void create(peer, connection)!.finally(() => opening.delete(peerId))
