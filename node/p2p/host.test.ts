@@ -1,10 +1,18 @@
-import { connect } from 'node:net'
-import { describe, expect, it } from 'vitest'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { noise } from '@chainsafe/libp2p-noise'
+import { yamux } from '@chainsafe/libp2p-yamux'
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { tcp } from '@libp2p/tcp'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
-import { createTestHost, peerIdOf, seedOf, stopAfter, validators } from '../testing/p2p.ts'
+import { createTestHost, peerIdOf, seedOf, startHost, stopAfter, validators } from '../testing/p2p.ts'
 import { runScript } from '../testing/scripts.ts'
 import { until } from '../testing/waiting.ts'
 import { createHost, peerIdFromPublicKey, publicKeyFromPeerId } from './host.ts'
+import { networkLimits } from './limits.ts'
 import { createRedialer } from './redial.ts'
 
 describe('peer ids', () => {
@@ -37,6 +45,34 @@ describe('a host', () => {
     await expect(second.host.start()).rejects.toMatchObject({ code: 'port_taken' })
     const options = { privateKey: seedOf(1), listen: ['127.0.0.1:4001'], networkTag: 'a', isAdmitted: () => undefined }
     await expect(createHost(options)).rejects.toMatchObject({ code: 'bad_config' })
+  })
+
+  it('reaches a peer whose first address is silent', async () => {
+    const silent = createServer(socket => socket.on('error', () => {}).resume())
+    stopAfter(() => void silent.close())
+    await once(silent.listen(0, '127.0.0.1'), 'listening')
+    const { dialTimeoutMs } = networkLimits
+    Object.assign(networkLimits, { dialTimeoutMs: 2_000 })
+    onTestFinished(() => void Object.assign(networkLimits, { dialTimeoutMs }))
+    const [a, b] = [await startHost(1), await startHost(2)]
+    await a.dial(b.peerId, [`/ip4/127.0.0.1/tcp/${(silent.address() as AddressInfo).port}`, ...b.multiaddrs()])
+    expect(a.isConnected(b.peerId)).toBe(true)
+  })
+
+  it('verifies no signature of another kind of key', async () => {
+    const { host, events } = await createTestHost(1, validators(1))
+    await host.start()
+    const stranger = await createLibp2p({
+      privateKey: await generateKeyPair('secp256k1'),
+      transports: [tcp()],
+      connectionEncrypters: [noise({ prologueBytes: Buffer.from(`mupib/${host.networkTag}`) })],
+      streamMuxers: [yamux()],
+    })
+    stopAfter(async () => stranger.stop())
+    const connection = await stranger.dial(multiaddr(host.multiaddrs()[0]!)).catch(() => undefined)
+    await until(() => connection?.status !== 'open')
+    // it is refused by name only after that
+    expect(events).toEqual([])
   })
 
   it('asks for admission live: a peer admitted later gets in without a restart', async () => {

@@ -18,7 +18,7 @@ import { MuxerGuard } from './guarded-muxer.ts'
 import { admitSocket, guardSocket, Strangers } from './guarded-sockets.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
-import { noiseCrypto } from './noise-crypto.ts'
+import { noiseCrypto, onlyEd25519 } from './noise-crypto.ts'
 import { Places } from './places.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
 
@@ -133,7 +133,10 @@ function createNode(
     // another network's prologue fails the handshake, even between keys known to both
     connectionEncrypters: [
       withJoinedWrites(
-        noise({ crypto: noiseCrypto, prologueBytes: new TextEncoder().encode(`mupib/${options.networkTag}`) }),
+        noise({
+          crypto: onlyEd25519(noiseCrypto),
+          prologueBytes: new TextEncoder().encode(`mupib/${options.networkTag}`),
+        }),
         secured => guard.secured(secured),
       ),
     ],
@@ -158,7 +161,6 @@ function createNode(
       maxIncomingPendingConnections: 2 * networkLimits.pendingConnections,
       inboundConnectionThreshold: networkLimits.connectionsPerSecond,
       maxParallelDials: networkLimits.parallelDials,
-      dialTimeout: networkLimits.dialTimeoutMs,
       addressDialTimeout: networkLimits.dialTimeoutMs,
       inboundUpgradeTimeout: networkLimits.upgradeTimeoutMs,
       inboundStreamProtocolNegotiationTimeout: networkLimits.negotiationTimeoutMs,
@@ -353,6 +355,8 @@ export async function createHost(options: HostOptions): Promise<Host> {
       try {
         await node.dial(
           multiaddrs.map(address => toMultiaddr(address.includes('/p2p/') ? address : `${address}/p2p/${peerId}`)),
+          // they are tried in turn, and a silent one must not use up the time of the others
+          { signal: deadline(multiaddrs.length * networkLimits.dialTimeoutMs) },
         )
       } catch (error) {
         throw error instanceof MupibError

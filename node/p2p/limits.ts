@@ -15,7 +15,7 @@ export const networkLimits = {
   connectionsPerSecond: 2_048,
   /** Dials in progress at once. */
   parallelDials: 256,
-  /** Time for one dial, handshake included. */
+  /** Time to dial one address, handshake included. */
   dialTimeoutMs: 10_000,
   /** Time for an inbound connection's handshake. */
   upgradeTimeoutMs: 10_000,

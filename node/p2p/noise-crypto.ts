@@ -2,6 +2,7 @@
 // and sets up a cipher object for each packet (docs/decisions/libsodium.md).
 import { randomBytes } from 'node:crypto'
 import { type ICryptoInterface, type KeyPair, pureJsCrypto } from '@chainsafe/libp2p-noise'
+import { toHex } from '../../proto/bytes.ts'
 import { requireSodium } from '../../proto/sodium.ts'
 
 const keyBytes = 32
@@ -37,3 +38,23 @@ export const noiseCrypto: ICryptoInterface = {
     return plaintext
   },
 }
+
+/** An Ed25519 key, its signature, and at most one short field of extensions (libp2p's specification of Noise), in hex. */
+const payloadPattern = /^0a2408011220.{64}1240.{128}(?:22([0-7].)(.*))?$/
+
+/**
+ * Ends a handshake with any other kind of key before Noise verifies its signature. An RSA key that was
+ * made for it takes 17 ms, and a stranger can finish 250 handshakes at once.
+ */
+export const onlyEd25519 = (crypto: ICryptoInterface): ICryptoInterface => ({
+  ...crypto,
+  chaCha20Poly1305Decrypt(sealed, nonce, data, key) {
+    const plaintext = crypto.chaCha20Poly1305Decrypt(sealed, nonce, data, key)
+    // only the handshake has associated data: with a static key, and with the payload
+    if (data.length === 0 || plaintext.length === keyBytes) return plaintext
+    const [isPayload, length = '0', extensions = ''] = payloadPattern.exec(toHex(plaintext.subarray())) ?? []
+    // a field behind the extensions could replace the key
+    if (!isPayload || extensions.length !== 2 * Number.parseInt(length, 16)) throw new Error('no Ed25519 key')
+    return plaintext
+  },
+})
