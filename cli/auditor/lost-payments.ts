@@ -15,7 +15,6 @@ import { totalOf } from './exposure.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
 import type { Settling } from './settling.ts'
-import { signedOf } from './store.ts'
 
 interface LostPaymentParts {
   readonly queues: Queues
@@ -91,16 +90,6 @@ export class LostPayments {
     return isInTime(payment) && payment.time > store.vouchedUpTo(toHex(payment.holder))
   }
 
-  /** Returns the certificate under which a block implies this approval, unless the payment's tokens pay for it. */
-  #insuredUnder(user: string, { statement: { block, payload } }: SignedAuthorization): Digest | undefined {
-    const { store } = this.#context
-    const kept = store.blockAnswer(user, block)
-    const verdict = kept && signedOf(kept).find(signed => signed.payload === payload)
-    return verdict?.tokens.some(({ use }) => use !== 'consumed')
-      ? store.block(user, block)!.record.record.signer
-      : undefined
-  }
-
   /** Restores a payment as `find` returned it. Throws `rate_limited`. */
   take(
     digest: Digest,
@@ -126,8 +115,7 @@ export class LostPayments {
     const transfer =
       ordered && [payee, ...vendor.replacedKeys].includes(toHex(ordered.statement.payee)) ? ordered : undefined
     const isKnown = authorizations.known(digest)?.statement.answer === 'approved'
-    const shownUnder =
-      (transfer ?? (isKnown ? undefined : approval))?.statement.signer ?? this.#insuredUnder(user, approval)
+    const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
     const changes = (): Change[] => [
       keep,
       authorizations.keep(approval),

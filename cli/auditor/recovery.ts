@@ -147,7 +147,12 @@ export async function recoverBlock(
   }
   const ruled = transactions.flatMap((transaction, at) =>
     isSigned[at]
-      ? ruleOn(context, parts, paid, { transaction, known, answer: { ...answerTo(transaction, at), notBefore: time } })
+      ? ruleOn(context, parts, paid, {
+          transaction,
+          signer: record.signer,
+          known,
+          answer: { ...answerTo(transaction, at), notBefore: time },
+        })
       : [],
   )
   // no bank pays for a block with an unsigned payment
@@ -189,6 +194,7 @@ export async function recoverBlock(
 /** What a lost block implies for one of its payments. */
 interface Implied {
   readonly transaction: TransactionVerdict
+  readonly signer: Digest
   /** The block's payments that the store has. */
   readonly known: readonly KeptOpenPayment[]
   readonly answer: AuthorizationParts
@@ -199,7 +205,7 @@ function ruleOn(
   { home, money }: Context,
   { authorizations, settling }: RulingParts,
   paid: Paid,
-  { transaction: { payload, tokens }, known, answer }: Implied,
+  { transaction: { payload, tokens }, signer, known, answer }: Implied,
 ): Change[] {
   // including an answer that is still being written
   const before = authorizations.known(payload)?.statement
@@ -212,7 +218,10 @@ function ruleOn(
   const transfer = paid.get(payload)
   const payment = transfer ? undefined : known.find(({ digest }) => digest === payload)
   const worth = tokens.reduce((sum, { bank }) => sum + (home.members.bankOf(bank)?.tokenValue ?? 0n), 0n)
-  return [ruling, payment ? settling.settle(payment) : settling.restore({ payload, worth, transfer, isPaid: true })]
+  if (payment) return [ruling, settling.settle(payment)]
+  // the key may turn out to be stolen before the vendor asks for what these tokens have not brought
+  const shownUnder = !transfer && tokens.some(({ use }) => use !== 'consumed') ? signer : undefined
+  return [ruling, settling.restore({ payload, worth, transfer, isPaid: true, shownUnder })]
 }
 
 /** Restores a payment that is in no block. It must have been approved, because the bank has paid its vendor. */

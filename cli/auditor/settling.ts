@@ -91,7 +91,8 @@ export class Settling {
     const isNew = transfer !== undefined && before?.transfer === undefined
     const due = amount * 10_000n
     const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
-    const settlement = { ...about, transfer, shownUnder: isNew ? restored.shownUnder : undefined }
+    const shownUnder = before?.transfer ? undefined : (restored.shownUnder ?? before?.shownUnder)
+    const settlement = { ...about, transfer, shownUnder }
     const { operations, done } = this.#putLate(
       settlement,
       isNew ? this.#totalsWith(payee, amount) : undefined,
