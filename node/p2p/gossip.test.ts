@@ -345,12 +345,12 @@ describe('gossip', () => {
     await host.handle('/meshsub/1.2.0', ['validator'], stream => void streams.push(stream))
     await host.start()
     await host.dial(a.host.peerId, a.host.multiaddrs())
-    while (streams.length < 6) {
-      const { length } = streams
+    for (let count = 0; count < 6; count++) {
       const raw = await host.connections(a.host.peerId)[0]!.newStream('/meshsub/1.2.0')
-      await until(() => streams.length > length)
+      // its subscriptions show that it has taken the stream into use
+      await until(() => streams[count]?.readBufferLength)
       raw.send(Uint8Array.of(0xff, 0xff, 0xff, 0x7f))
-      await until(() => streams.at(-1)!.remoteWriteStatus === 'closed')
+      await until(() => streams[count]!.remoteWriteStatus === 'closed')
       raw.abort(new Error('done'))
     }
     await until(() => streams.filter(({ status }) => status === 'open').length <= 2, 5_000)
