@@ -89,13 +89,13 @@ export class FrozenTransfers {
       for await (const { number } of money.blockBooks(user)) {
         const kept = store.blockAnswer(user, number)!
         const transactions = transactionsOf(kept)
+        const unsigned = (kept.unsigned ?? []).map(place => transactions[place]!)
+        // no bank pays for a block with an unsigned payment
+        const isRedeemable = unsignedPayment(unsigned, bytesOfHex(user)) === undefined
         for (const verdict of signedOf(kept, transactions))
-          found.get(verdict.payload)?.push({
-            user,
-            number,
-            // no bank pays for a block with an unsigned payment
-            received: unsignedPayment(transactions, bytesOfHex(user)) ? 0n : this.#settling.consumedIn(verdict),
-          })
+          found
+            .get(verdict.payload)
+            ?.push({ user, number, received: isRedeemable ? this.#settling.consumedIn(verdict) : 0n })
       }
     return found
   }
