@@ -68,8 +68,10 @@ export class Controls {
   async #noticeMended(): Promise<void> {
     const steps = this.#steps
     const notice = async (): Promise<void> => {
-      for (const key of steps.open().filter(open => open.startsWith('process ')))
-        if (processesOf(actorNamed(this.#network, key.split(' ')[1]!)).some(({ paused }) => !paused)) steps.end(key)
+      const stopped = this.#network.actors.filter(({ name }) => steps.open().includes(`process ${name}`))
+      const processes = stopped.length > 0 ? listProcesses() : []
+      for (const actor of stopped)
+        if (processesOf(actor, processes).some(({ paused }) => !paused)) steps.end(`process ${actor.name}`)
       const ofLinks = steps.open().filter(key => key === 'partition' || key === 'delay')
       if (ofLinks.length === 0) return
       const links = await RelayClient.byHand(this.#network).links()
