@@ -177,10 +177,7 @@ class Validator implements RunningValidator {
       peersFile: this.#config.peers,
       roleOf: peerId => this.#members.roleOf(peerId),
       receive: (from, message) => this.#replica.receive(from, message),
-      takeRecord: async (from, bytes) => {
-        const { inbox, admission } = this.#replica
-        return (await inbox.run(from, () => admission.take(bytes))).state
-      },
+      takeRecord: (from, bytes) => this.#replica.gossiped(from, bytes),
       answer: (from, request) => this.#replica.answer(from, request),
       openSession: session => this.#clients.open(session),
       onLink: (peer, up) => {

@@ -11,7 +11,7 @@ import type { Digest } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import type { FetchRequest, FetchResponse } from '../../proto/wire/codec.ts'
 import type { Home } from '../home.ts'
-import { Admission } from '../mempool/admission.ts'
+import { Admission, type Taken } from '../mempool/admission.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
 import { Mempool } from '../mempool/mempool.ts'
 import type { WriteOp } from '../storage/database.ts'
@@ -339,6 +339,11 @@ export class Replica {
   announced(from: number, digests: readonly Digest[]): void {
     this.admission.reconsider(digests)
     this.#missing.fetchAnnounced(from, digests)
+  }
+
+  /** Another validator has gossiped a record. Rejects if it is refused. */
+  gossiped(peerId: string, bytes: Uint8Array): Promise<Taken> {
+    return this.#missing.takeGossiped(peerId, bytes)
   }
 
   /** Answers a fetch request of another validator. */

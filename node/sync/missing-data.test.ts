@@ -13,6 +13,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { certify, digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
 import type { FetchResponse } from '../../proto/wire/codec.ts'
+import { codeOf } from '../faults.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
 import { SignatureVerifier } from '../replica/signatures.ts'
 import { workFor } from '../testing/p2p.ts'
@@ -85,6 +86,28 @@ it.each([
   } as unknown as MissingDataPorts).fetchRecords({ header: { view: 1 } } as Block, [...missing])
   await new Promise(resolve => setImmediate(resolve))
   expect(asked).toBe(expected)
+})
+
+it.each([
+  ['is refused', 'unknown_signer', 'rate_limited'],
+  ['is decided already', 'decided', 'rate_limited'],
+  ['is new', 'held', 'held'],
+])('ignores the gossip of a validator only after useless records: one that %s', async (_, first, second) => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const take = () => {
+    vi.advanceTimersByTime(100)
+    if (first === 'unknown_signer') throw new MupibError(first, 'a refusal that costs its sender no points')
+    return { state: first }
+  }
+  const missing = new MissingData({
+    admission: { take },
+    inbox: { run: async (_: string, task: () => unknown) => task() },
+  } as unknown as MissingDataPorts)
+  const gossip = (from: string) => missing.takeGossiped(from, Uint8Array.of(0)).catch(codeOf)
+  expect([await gossip('v1'), await gossip('v1'), await gossip('v2')]).toEqual([first, second, first])
+  vi.advanceTimersByTime(100)
+  expect(await gossip('v1')).toBe(first)
 })
 
 describe('the core of validator 1', () => {

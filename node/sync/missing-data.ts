@@ -1,5 +1,5 @@
 // Fetches what consensus lacks: records, blocks, certificates, and votes by this node's key (rule 8a). Decodes and
-// verifies answers before the core sees them.
+// verifies answers before the core sees them. Also takes the records that validators send unasked.
 import type { Machine } from '../../consensus/machine.ts'
 import { isCertificateMissing } from '../../consensus/queries.ts'
 import type { Core } from '../../consensus/state.ts'
@@ -13,12 +13,13 @@ import {
   leaderOf,
   type QuorumCertificate,
 } from '../../proto/chain.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { HeldVotesBytes } from '../../proto/wire/codec.ts'
 import { codeOf, isOfTheMoment, isSendersFault } from '../faults.ts'
-import type { Admission } from '../mempool/admission.ts'
+import type { Admission, Taken } from '../mempool/admission.ts'
 import type { FairQueue } from '../mempool/fair-queue.ts'
 import { networkLimits } from '../p2p/limits.ts'
 import { TimeShares } from '../p2p/time-shares.ts'
@@ -50,11 +51,27 @@ export interface MissingDataPorts {
 
 export class MissingData {
   readonly #ports: MissingDataPorts
-  /** Time spent on announced records, and on useless answers for blocks; each by validator. */
+  /** Time spent on announced records, on useless gossip, and on useless answers for blocks; each by validator. */
   readonly #shares = new TimeShares()
 
   constructor(ports: MissingDataPorts) {
     this.#ports = ports
+  }
+
+  /**
+   * Accepts a record that a validator gossiped. Rejects like `Admission.take`, and with `rate_limited` while that
+   * validator's useless records have taken its share of the time. Gossip's own share ends before a record's turn comes.
+   */
+  takeGossiped(peerId: string, bytes: Uint8Array): Promise<Taken> {
+    const share = `gossiped/${peerId}`
+    return this.#ports.inbox.run(peerId, () => {
+      if (this.#shares.waitMs(share) > 0) throw new MupibError('rate_limited', 'too much useless gossip')
+      return this.#timed(
+        share,
+        () => this.#ports.admission.take(bytes).state,
+        state => state === 'held',
+      )
+    })
   }
 
   /** Fetches records that a validator announced, if they are not held here. */
@@ -119,19 +136,11 @@ export class MissingData {
     records: readonly Uint8Array[],
     take: (bytes: Uint8Array) => boolean,
   ): Promise<void> {
-    const timed = (bytes: Uint8Array): void => {
-      const begun = performance.now()
-      let isNeeded = false
-      try {
-        isNeeded = take(bytes)
-      } finally {
-        if (!isNeeded) this.#shares.chargeSince(share, begun, networkLimits.requestChargeMs)
-      }
-    }
+    const { peerId } = this.#ports.genesis.validators[peer]!
     await Promise.all(
       records.map(async bytes => {
         try {
-          await this.#ports.inbox.run(this.#ports.genesis.validators[peer]!.peerId, () => timed(bytes))
+          await this.#ports.inbox.run(peerId, () => this.#timed(share, () => take(bytes), Boolean))
         } catch (error) {
           const code = codeOf(error)
           if (isSendersFault(code)) this.#ports.blame(peer, `a fetched record: ${code}`)
@@ -140,6 +149,19 @@ export class MissingData {
       }),
     )
     await this.#shares.rest(share)
+  }
+
+  /** Counts work against a share of the time, unless its result shows that it was needed. */
+  #timed<T>(share: string, work: () => T, isNeeded: (result: T) => boolean): T {
+    const begun = performance.now()
+    let isFree = false
+    try {
+      const result = work()
+      isFree = isNeeded(result)
+      return result
+    } finally {
+      if (!isFree) this.#shares.chargeSince(share, begun, networkLimits.requestChargeMs)
+    }
   }
 
   fetchBlock(digest: Digest): void {
