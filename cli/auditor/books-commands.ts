@@ -117,7 +117,7 @@ export function addFrozen(auditor: Command): void {
       })
   }
   ruling('pay', 'send one to the bank after all')
-  ruling('cancel', 'take one out of the books, unless the bank has paid it')
+  ruling('cancel', 'take one out of the books for good, unless the bank has paid it')
 }
 
 const ruledTexts = {

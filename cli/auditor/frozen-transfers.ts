@@ -65,6 +65,8 @@ export class FrozenTransfers {
     const change = blocks ? this.#settling.replace(settlement, paid, blocks) : this.#settling.release(settlement)
     await this.#context.write([taken, change])
     this.#context.log({ kind: 'transfer_unfrozen', payload: payment, ruled })
+    // a command that has opened the store itself would close it before the bank knows
+    await this.#outbox.settled()
     return ruled
   }
 

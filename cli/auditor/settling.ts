@@ -70,7 +70,7 @@ export class Settling {
     const vendor = toHex(taken.vendor)
     const { totals, transfer: amount } = settlePayment(this.#totals.get(vendor) ?? emptyTotals, worth, withholdingBp)
     const due = worth * BigInt(10_000 - withholdingBp)
-    const transfer = this.#sign(payload, vendor, amount)
+    const transfer = amount > 0n ? this.#sign(payload, vendor, amount) : undefined
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
     return this.#put({ ...about, transfer }, totals, transfer !== undefined)
   }
@@ -85,7 +85,8 @@ export class Settling {
     const { withholdingBp } = this.#context.home.own
     const before = this.#settlement(payload)
     const whole = (worth * BigInt(10_000 - withholdingBp)) / 10_000n
-    const transfer = before?.transfer ?? shown ?? (vendor === '' ? undefined : this.#sign(payload, vendor, whole))
+    const transfer =
+      before?.transfer ?? shown ?? (vendor === '' || whole === 0n ? undefined : this.#sign(payload, vendor, whole))
     const amount = transfer?.statement.amount ?? 0n
     const payee = transfer ? toHex(transfer.statement.payee) : vendor
     const isNew = transfer !== undefined && before?.transfer === undefined
@@ -109,17 +110,18 @@ export class Settling {
   }
 
   /**
-   * Takes a frozen transfer out of the books, and of those of these blocks. The vendor is due nothing for the payment, or
-   * what a bank has `paid` for it.
+   * Takes a frozen transfer out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
+   * the payment. Otherwise a transfer of nothing is ordered, which the bank remembers even if this store is lost.
    */
   replace(frozen: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
     const { money } = this.#context
-    const amount = paid?.statement.amount ?? 0n
-    const vendor = paid ? toHex(paid.statement.payee) : frozen.vendor
+    const transfer = paid ?? this.#sign(frozen.payload, frozen.vendor, 0n)
+    const { amount, payee } = transfer.statement
+    const vendor = toHex(payee)
     const less = this.#totalsWith(frozen.vendor, -frozen.transfer!.statement.amount)
     this.#totals.set(frozen.vendor, less)
-    const settlement = { ...frozen, vendor, due: amount * 10_000n, transfer: paid }
-    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), false)
+    const settlement = { ...frozen, vendor, due: amount * 10_000n, transfer, shownUnder: undefined }
+    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), !paid)
     return {
       operations: [
         money.putVendorTotals(frozen.vendor, less),
@@ -146,8 +148,7 @@ export class Settling {
     return this.#recent.get(payload) ?? this.#context.money.settlement(payload)
   }
 
-  #sign(payload: Digest, vendor: string, amount: bigint): Settlement['transfer'] {
-    if (amount === 0n) return undefined
+  #sign(payload: Digest, vendor: string, amount: bigint): SignedStatement<Transfer> {
     const { network, fingerprint: signer, key, own } = this.#context.home
     const heading = { network, signer, payload, time: Date.now() }
     return signStatement({ kind: 'transfer', ...heading, bank: own.bank, payee: bytesOfHex(vendor), amount }, key)

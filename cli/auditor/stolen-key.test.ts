@@ -27,6 +27,7 @@ import { kept } from '../testing/stores.ts'
 import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
 import { othersBooks } from './others-books.ts'
+import { reconcile } from './reconcile.ts'
 import { booksJson, trustFileJson } from './reports.ts'
 import { tokenStates } from './token-state.ts'
 import { TrustBook } from './trust-book.ts'
@@ -168,6 +169,7 @@ interface Showing {
   readonly amount?: bigint | undefined
   readonly bank?: string
   readonly isGenuine?: boolean
+  readonly hasAccount?: boolean
   /** Returns blocks that the thief signs while the payment is queued. */
   readonly steal?: (payment: PresentedPayment, unsigned: PresentedPayment) => PresentedPayment[][]
 }
@@ -176,17 +178,18 @@ interface Showing {
  * A vendor shows an auditor that has no money an approval that its store lacks, for two tokens. Then the key is revoked,
  * and money arrives.
  */
-async function afterShowing({ amount, isGenuine = false, bank = 'bank', steal }: Showing) {
+async function afterShowing({ amount, isGenuine = false, hasAccount = true, bank = 'bank', steal }: Showing) {
   const world = await startWorld(1n)
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0 }, store)
   const user = await world.user(3)
   const tokens = user.tokens.slice(0, 2)
-  const payment = world.pay(user, isGenuine ? tokens : tokens.map(altered))
+  const vendor = hasAccount ? world.vendor : await world.identify('vendor', 'vendor-2')
+  const payment = world.pay(user, isGenuine ? tokens : tokens.map(altered), { vendor })
   const digest = world.digest(payment)
   const { network, fingerprint: signer, key } = robbed.home
   const heading = { network, signer, payload: digest, time: Date.now() }
-  const payee = world.vendor.key.publicKey
+  const payee = vendor.key.publicKey
   const approval = signStatement({ kind: 'authorization', ...heading, answer: 'approved', reason: '', block: 0 }, key)
   const order = (amount: bigint, bank: string) =>
     signStatement({ kind: 'transfer', ...heading, bank, payee, amount }, key)
@@ -194,8 +197,8 @@ async function afterShowing({ amount, isGenuine = false, bank = 'bank', steal }:
     authorization: statementToJson(approval),
     transfer: amount ? statementToJson(order(amount, bank)) : undefined,
   }
-  const presented = { ...world.presented(user, payment), shown }
-  await robbed.intake.present(presented, world.vendor.certificate)
+  const presented = { ...world.presented(user, payment, vendor), shown }
+  await robbed.intake.present(presented, vendor.certificate)
   if (!steal) await robbed.flush()
   await robbed.close()
   const unsigned = { ...world.pay(user, user.tokens.slice(2)), signature: new Uint8Array(64) }
@@ -212,7 +215,7 @@ async function afterShowing({ amount, isGenuine = false, bank = 'bank', steal }:
   await world.bank.deposit(world.bank.accountOf(home.certificate), createAmount(100_000n), 'later income')
   await auditor.flush()
   const received = (): bigint => world.bank.account(toHex(payee)).balance
-  return { world, auditor, start, digest, presented, order, received }
+  return { world, auditor, start, vendor, digest, presented, order, received }
 }
 
 it.for([
@@ -246,6 +249,23 @@ it.for<[string, Showing, bigint]>([
   expect([received(), restarted.outbox.openTransfers()]).toEqual([0n, []])
   expect(await booksJson(restarted)).toMatchObject({ decided: { paid: 0n }, vendors: [{ due: '0', paid: 0n }] })
   expect((await auditBooks(restarted)).checks.filter(({ holds }) => !holds)).toEqual([])
+})
+
+it.for([true, false])('remembers a cancellation without its store; the vendor has an account: %s', async hasAccount => {
+  // still queued at the revocation, so the new key puts it into a block
+  const showing = { amount: 50_000n, hasAccount, steal: () => [] }
+  const { world, auditor, vendor, digest, presented, received } = await afterShowing(showing)
+  await auditor.frozen.rule(digest, 'cancel')
+  await auditor.close()
+
+  await world.bank.openAccount(vendor.certificate)
+  const recovered = await world.auditorAt(auditor.home, createMemoryDatabase(), true)
+  world.onClose(() => recovered.close())
+  await recovered.intake.present(presented, vendor.certificate)
+  await recovered.flush()
+  expect([received(), recovered.outbox.openTransfers()]).toEqual([0n, []])
+  const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(recovered))
+  expect(checks.filter(({ check }) => check.startsWith('bank has'))).toMatchObject([{ holds: true }, { holds: true }])
 })
 
 it.for([

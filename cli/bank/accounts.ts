@@ -141,6 +141,10 @@ export const transferEvent = (
   payee: AccountId,
 ): BookedEvent => event('transfer', auditor, reference, time, ...move(auditor, payee, amount))
 
+/** An auditor pays nothing for a payment, so no later transfer can (BA4). The vendor needs no account for that. */
+export const cancelEvent = ({ reference, time }: Omit<Occasion, 'amount'>, auditor: AccountId): BookedEvent =>
+  event('transfer', auditor, reference, time, { account: auditor, amount: 0n })
+
 /** Unspent tokens of an expired publication become income. */
 export const expireEvent = ({ reference, time, amount }: Occasion): BookedEvent =>
   event('expire', '', reference, time, ...move('tokens', 'expired', amount))

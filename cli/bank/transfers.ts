@@ -5,7 +5,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { createAmount } from '../../proto/money.ts'
 import { type SignedStatement, type Transfer, verifyStatement } from '../../proto/statements.ts'
-import { type AccountId, transferEvent } from './accounts.ts'
+import { type AccountId, cancelEvent, transferEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
@@ -74,10 +74,10 @@ function pay(
 ): Transferred {
   const { payload, payee, amount } = signed.statement
   const account = accounts.payeeOf(toHex(payee))
-  if (auditor === undefined || accounts.account(account)?.role !== 'vendor')
+  if (auditor === undefined || (amount > 0n && accounts.account(account)?.role !== 'vendor'))
     return { payload, amount, state: 'no_account' }
   const occasion = { reference: payload, time: Date.now(), amount: createAmount(amount) }
-  const posted = draft.post(transferEvent(occasion, auditor, account))
+  const posted = draft.post(amount > 0n ? transferEvent(occasion, auditor, account) : cancelEvent(occasion, auditor))
   switch (posted.outcome) {
     case 'booked':
       draft.add(accounts.putTransfer({ signed, auditor, entry: posted.entry.number }))
