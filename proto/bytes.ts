@@ -62,9 +62,12 @@ export function fromBase64(text: string): Uint8Array {
   return bytes
 }
 
+/** Returns whether a text is lower-case hex of whole bytes. A pattern of pairs would overflow the stack on a long one. */
+export const isHex = (text: string): boolean => text.length % 2 === 0 && /^[0-9a-f]*$/.test(text)
+
 /** Parses lower-case hex; throws `malformed` on anything else. */
 export function fromHex(hex: string): Uint8Array {
-  if (hex.length % 2 !== 0 || !/^[0-9a-f]*$/.test(hex)) throw new MupibError('malformed', 'not lower-case hex')
+  if (!isHex(hex)) throw new MupibError('malformed', 'not lower-case hex')
   return bytesOfHex(hex)
 }
 

@@ -4,7 +4,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { makeFolder } from '../../node/storage/folders.ts'
-import { bytesOfHex } from '../../proto/bytes.ts'
+import { bytesOfHex, isHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -48,7 +48,7 @@ function readKept(home: AuthorityHome, file: string): KeptRecord {
       throw foreign(cause)
     }
   }
-  if (!/^([0-9a-f]{2})*$/.test(text) || text.length > 2 * limits.recordBytes) fields.fail('bytes', 'a record in hex')
+  if (!isHex(text) || text.length > 2 * limits.recordBytes) fields.fail('bytes', 'a record in hex')
   const signed = decoded(() => decodeRecord(bytesOfHex(text)))
   const { record } = signed
   const isOurs = record.network === home.network && verifyRecord(signed, home.key.publicKey)

@@ -1,7 +1,7 @@
 // Arguments of the bank's commands: parties, numbers, and files with returns and answers.
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { toHex } from '../../proto/bytes.ts'
+import { isHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isName } from '../../proto/records.ts'
@@ -67,7 +67,7 @@ export function readAnswers(file: string): string[] {
   const text = readText(file)
   const given =
     text.trimStart().startsWith('{') || text.trimStart().startsWith('[') ? jsonAnswers(text, file) : lines(text)
-  if (given.length > 0 && given.every(answer => /^([0-9a-f]{2})+$/.test(answer))) return given
+  if (given.length > 0 && given.every(answer => answer !== '' && isHex(answer))) return given
   throw new MupibError('bad_input', `${file} holds no answers of the ledger in hex`, {
     hint: 'mupib auditor proof gives files for people; the bank takes {"answers": ["hex", …]}',
   })

@@ -1,7 +1,7 @@
 // Reads what auditors and vendors signed about a payment. Checks signature, network and payment before anything in it
 // is used.
 
-import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { bytesOfHex, isHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -27,7 +27,7 @@ export function statementFromJson<K extends StatementKind>(
   const fields = new FieldReader(value, kind, 'malformed')
   const hexOf = (name: keyof StatementJson): Uint8Array => {
     const text = fields.text(name)
-    return /^([0-9a-f]{2})*$/.test(text) ? bytesOfHex(text) : fields.fail(name, 'lower-case hex')
+    return isHex(text) ? bytesOfHex(text) : fields.fail(name, 'lower-case hex')
   }
   const statement = decodeStatement(kind, hexOf('content'), hexOf('signature'))
   fields.end()

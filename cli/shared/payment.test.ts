@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { payWith, returnWith, userKey } from '../testing/homes.ts'
+import { statementFromJson } from './authorization.ts'
 import { toJson } from './output.ts'
 import {
   claimedTokens,
@@ -14,6 +15,11 @@ import {
 const holder = userKey('alice')
 const shared = { bank: 'ab'.repeat(32), publication: 1, value: 1n, issuedAt: 1, payBy: 2, expiry: 3 }
 const token: LooseToken = { group: { ...shared, holder: holder.publicKey }, index: 0, signature: new Uint8Array(64) }
+
+it('a statement as long as a reply may be is refused with a code', () => {
+  const read = () => statementFromJson('receipt', { content: 'a'.repeat(8 * 1024 * 1024), signature: '' })
+  expect(read).toThrow(expect.objectContaining({ code: expect.stringMatching(/malformed|too_large/) }))
+})
 
 it('no payment is read whose auditor has a name that no store could hold', () => {
   const json = presentedToJson(payWith('cd'.repeat(32), holder, [token], { auditor: 'x'.repeat(33) }))
