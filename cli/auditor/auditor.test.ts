@@ -10,8 +10,10 @@ import { signStatement, statementToJson, verifyStatement } from '../../proto/sta
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { createFinding } from '../evidence/verify.ts'
+import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
+import { transfersPerPage } from '../shared/parts.ts'
 import { signedParts } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
@@ -20,6 +22,7 @@ import { altered } from '../testing/homes.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
 import { openAuditorHome } from './home.ts'
+import { paidTransfer } from './paid-transfers.ts'
 import { blocksJson, trustJson } from './reports.ts'
 import { emptyTotals } from './settlement.ts'
 import { tokenProof } from './token-proof.ts'
@@ -625,13 +628,17 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     const silver = await identify(world.net, 'bank', 'silver', keyOf('silver'))
     admit(world.net, silver.certificate, 1n)
     const server = createServer({ identity: silver, checks: new CertificateChecks(silver.roots) })
-    server.get('/transfers', { config: { access: ['auditor'] } }, async () => ({
-      transfers: [statementToJson(transfer)],
-    }))
+    const transfers = [statementToJson(transfer)]
+    server.get('/transfers', { config: { access: ['auditor'] } }, async () => ({ transfers }))
     await world.serve('silver', server)
     const second = await world.auditorAt(first.home, createMemoryDatabase(), true)
     opened.push(second)
     expect(second.context.money.settlement(digest)).toMatchObject({ transfer: { statement: { bank: 'bank' } } })
+
+    // nor can it have more signatures checked at once than a page has
+    transfers.push(...Array(transfersPerPage).fill(transfers[0]))
+    const caller = { identity: identityOf(second.home), checks: new CertificateChecks(silver.roots) }
+    await expect(paidTransfer(caller, second.home, 'silver', digest)).rejects.toThrow('at most 1024')
   })
 
   it('because a lost store is noticed though the ledger has no block of it: the bank has paid a vendor', async () => {

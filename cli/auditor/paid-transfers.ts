@@ -7,6 +7,7 @@ import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import { readAuditorStatement, statementFromJson } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
 import { type CallerIdentity, replyBytes, signedCall } from '../shared/http.ts'
+import { transfersPerPage } from '../shared/parts.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { AuditorHome } from './context.ts'
 
@@ -15,10 +16,7 @@ type Paid = SignedStatement<Transfer>
 async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, query: string): Promise<Paid[]> {
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
   const reply = await signedCall(caller, peer, 'GET', `/transfers${query}`)
-  const transfers = new FieldReader(reply, `the reply of ${bank}`, 'malformed').array(
-    'transfers',
-    Number.MAX_SAFE_INTEGER,
-  )
+  const transfers = new FieldReader(reply, `the reply of ${bank}`, 'malformed').array('transfers', transfersPerPage)
   return transfers.map(value => {
     const { payload, bank: payer } = statementFromJson('transfer', value).statement
     if (payer !== bank) throw new MupibError('malformed', `${bank} shows a transfer for ${payer}`)

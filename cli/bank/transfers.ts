@@ -5,6 +5,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { createAmount } from '../../proto/money.ts'
 import { type SignedStatement, type Transfer, verifyStatement } from '../../proto/statements.ts'
+import { transfersPerPage } from '../shared/parts.ts'
 import { type AccountId, cancelEvent, transferEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 import type { Context } from './context.ts'
@@ -93,8 +94,6 @@ function pay(
   }
 }
 
-/** Transfers per page. */
-const pageMax = 1_024
 /** One would not do: an old transfer that waited for its vendor's account comes after newer ones. */
 const newestMax = 64
 
@@ -114,7 +113,7 @@ export async function transfersOf(
   const account = accounts.accountOf(auditor)
   if (payment !== undefined) return [accounts.transfer(account, payment)?.signed ?? []].flat()
   const found = await (newestBefore === undefined
-    ? accounts.transfersOf(account, after, pageMax)
+    ? accounts.transfersOf(account, after, transfersPerPage)
     : accounts.newestTransfersOf(account, newestBefore, newestMax))
   return found.map(({ signed }) => signed)
 }

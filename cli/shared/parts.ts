@@ -4,6 +4,9 @@ import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 /** Failures that say nothing about what was sent: the same may be accepted later. */
 export const passingCodes: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'rate_limited']
 
+/** Transfers in a page of those that a bank has carried out. Its auditor checks their signatures in one go. */
+export const transfersPerPage = 1_024
+
 /** Yields at most so many items at a time. */
 export function* partsOf<T>(items: readonly T[], most: number): Generator<T[]> {
   for (let at = 0; at < items.length; at += most) yield items.slice(at, at + most)
