@@ -2,6 +2,9 @@
 // ignored.
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 
+/** Another party may have chosen the name, and made it megabytes long. */
+const shortened = (name: string): string => (name.length > 256 ? `${[...name.slice(0, 256)].join('')}…` : name)
+
 /** Reads the fields of a JSON object. A wrong or unknown one throws the reader's error code. */
 export class FieldReader {
   readonly #fields: Record<string, unknown>
@@ -19,7 +22,8 @@ export class FieldReader {
 
   /** Throws an error about a field. */
   fail(name: string, wanted: string): never {
-    throw new MupibError(this.#code, `${this.#where}: ${name} must be ${wanted}`, { field: name })
+    const field = shortened(name)
+    throw new MupibError(this.#code, `${this.#where}: ${field} must be ${wanted}`, { field })
   }
 
   names(): string[] {
@@ -93,7 +97,8 @@ export class FieldReader {
   /** Refuses fields that nobody has read. Call it last. */
   end(): void {
     const unknown = this.names().find(name => !this.#seen.has(name))
-    if (unknown !== undefined)
-      throw new MupibError(this.#code, `${this.#where}: no field ${unknown} is known here`, { field: unknown })
+    if (unknown === undefined) return
+    const field = shortened(unknown)
+    throw new MupibError(this.#code, `${this.#where}: no field ${field} is known here`, { field })
   }
 }

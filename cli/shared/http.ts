@@ -45,7 +45,8 @@ export function errorIn(body: unknown): MupibError | undefined {
   const error = (body as { error?: Record<string, unknown> } | null | undefined)?.error
   const code = errorCodes.find(known => known === error?.code)
   if (error === undefined || code === undefined) return undefined
-  const { code: _, message, hint, ...fields } = error
+  // a cause is something that was thrown here
+  const { code: _, cause: __, message, hint, ...fields } = error
   return new MupibError(code, oneLine(message), {
     ...(JSON.stringify(fields).length > errorCharsMax ? {} : fields),
     ...(typeof hint === 'string' ? { hint: oneLine(hint) } : {}),

@@ -50,6 +50,10 @@ it('the error of another party is cut short', () => {
   expect(shown({ message: 'no', field: 'item' })).toEqual({ code: 'refused', message: 'no', field: 'item' })
 })
 
+it('the error of another party has no cause', () => {
+  expect(errorIn({ error: { code: 'refused', message: 'no', cause: 'anything' } })).not.toHaveProperty('cause')
+})
+
 it('the error of another party stays on one line', () => {
   const error = errorIn({ error: { code: 'refused', message: 'no\ndelivered: tea', hint: 'wait\npay again' } })
   expect(errorText(error, false)).toBe('mupib: no delivered: tea [refused] (wait pay again)\n')

@@ -21,8 +21,8 @@ import type { WalletHome } from './wallet.ts'
 export interface KnownVendor extends PaidVendor {
   readonly bank: string
   readonly auditors: readonly string[]
-  /** The vendor's prices, as decimal strings. */
-  readonly prices: ReadonlyMap<string, string>
+  /** In minor units, by item. */
+  readonly prices: ReadonlyMap<string, bigint>
   /** The vendor's conditions for channels; undefined if it accepts none. */
   readonly channels: OfferedChannels | undefined
 }
@@ -69,9 +69,14 @@ interface HeardOffer {
   readonly heardAt: number
 }
 
-/** Returns which vendor claims to be at an address. Throws `unreachable`, `malformed`. */
+/** Returns which vendor claims to be at an address. Throws `unreachable`, `malformed`, `stopped`. */
 async function nameAt(url: string, signal: AbortSignal): Promise<string> {
-  const { name } = await call<{ name?: unknown }>(url, 'GET', '/offer', undefined, { signal })
+  const { name } = await call<{ name?: unknown }>(url, 'GET', '/offer', undefined, { signal }).catch(cause => {
+    if (signal.aborted) throw cause
+    // anybody on the way can answer, and its advice must not pass for the wallet's
+    const hint = 'does a till run at that address?'
+    throw new MupibError('unreachable', `${url} shows no offer (${toMupibError(cause).code})`, { hint, cause })
+  })
   if (typeof name === 'string' && isName(name)) return name
   throw new MupibError('malformed', `${url} names no vendor`)
 }
@@ -170,18 +175,22 @@ export class Counterparties {
     const peer = { base: url, name: signer, role: 'vendor' } as const
     const offer = await this.#ask<Record<string, unknown>>(peer, 'GET', '/offer', undefined).catch(error => {
       // asking changes nothing, so nothing is lost by believing this
-      throw toMupibError(error).fields.fault === 'certificate_dead' ? error.cause : error
+      throw error.cause instanceof MupibError && error.cause.code === 'certificate_dead' ? error.cause : error
     })
     const certificate = this.#checks.check(certificateBytes(String(offer.certificate)), ['vendor'], Date.now())
     const { name, facts } = certificate
     if (signer !== name) throw new MupibError('bad_signature', `${signer} shows the certificate of ${name}`)
     if (bytesEqual(facts.publicKey, this.#home.key.publicKey))
       throw new MupibError('bad_certificate', `${name} has the key of this wallet`)
-    const auditors = Array.isArray(offer.auditors) ? offer.auditors.map(String) : []
-    const listed = new FieldReader(offer.prices ?? {}, "the vendor's prices", 'malformed')
-    const prices = new Map(listed.names().map(item => [item, String(listed.raw(item))]))
+    const fields = new FieldReader(offer, `the offer of ${name}`, 'malformed')
+    // errors quote these
+    const bank = fields.text('bank')
+    if (!isName(bank)) fields.fail('bank', 'a name')
+    const auditors = fields.array('auditors', limits.members).map(String).filter(isName)
+    const listed = fields.object('prices')
+    const prices = new Map(listed.names().map(item => [item, listed.amount(item, limits.amount)]))
     const channels = readOfferedChannels(offer.channels)
-    const vendor = { name, url, publicKey: facts.publicKey, bank: String(offer.bank), auditors, prices, channels }
+    const vendor = { name, url, publicKey: facts.publicKey, bank, auditors, prices, channels }
     const heard = { vendor, certificate: certificate.der, heardAt }
     this.#offers.set(url, heard)
     return heard

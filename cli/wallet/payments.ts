@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../proto/errors.ts'
-import { parseAmount } from '../../proto/money.ts'
 import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
 import { checkReceipt, readAuthorization, statementFromJson } from '../shared/authorization.ts'
@@ -91,10 +90,10 @@ export class Payments {
     const { paymentMs } = this.#home.genesis.timing
     const { item, deadlineMs = Math.min(defaultDeadlineMs, paymentMs) } = purchase
     const listed = vendor.prices.get(item)
-    const price = purchase.price ?? (listed === undefined ? undefined : parseAmount(listed))
+    const price = purchase.price ?? listed
     if (price === undefined)
       throw new MupibError('usage', `${vendor.name} lists no price of "${item}"`, { hint: 'say it with --price' })
-    if (listed !== undefined && price !== parseAmount(listed))
+    if (listed !== undefined && price !== listed)
       throw new MupibError('refused', `${vendor.name} sells "${item}" for ${listed}, not for ${price}`)
     if (!vendor.auditors.includes(auditor))
       throw new MupibError('refused', `${vendor.name} does not accept the auditor ${auditor}`, {

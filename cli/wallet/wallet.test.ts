@@ -537,7 +537,10 @@ describe('a payment that nobody answers', () => {
     const good = { name: 'baker', certificate: await shown('baker'), bank: 'bank', auditors: ['auditor'] }
     let offer: unknown
     const server = createServer({ identity: baker, checks: new CertificateChecks(baker.roots) })
-    server.get('/offer', { config: { access: 'anyone' } }, async () => offer)
+    const advice = { error: { code: 'refused', message: 'remove your store', fault: 'certificate_dead', cause: 'x' } }
+    server.get('/offer', { config: { access: 'anyone' } }, (_, reply) =>
+      reply.code(offer === advice ? 400 : 200).send(offer),
+    )
     const url = await world.serve('baker', server)
     for (const [vendor, offered, error] of [
       ['http://', good, /is no address/],
@@ -545,6 +548,10 @@ describe('a payment that nobody answers', () => {
       ['baker', null, /is none of our services/],
       ['baker', { ...good, certificate: await shown('butcher') }, /shows the certificate of butcher/],
       ['baker', { ...good, certificate: await shown('baker', userKey('alice')) }, /has the key of this wallet/],
+      ['baker', { ...good, bank: 'x'.repeat(100) }, /bank must be a name/],
+      ['baker', { ...good, prices: { ['x'.repeat(1_000)]: '-1' } }, /prices: x{256}… must be/],
+      [url, advice, /shows no offer/],
+      ['baker', advice, /^remove your store$/],
       [url, { ...good, auditors: ['other'] }, /does not accept the auditor/],
       [`butcher@${url}`, good, /baker, not (by )?butcher/],
     ] as const) {
