@@ -234,7 +234,8 @@ const isCaughtUp = ({ isAnswered, unsent }: ClientState): boolean => isAnswered 
  */
 function resend(context: ClientContext, state: ClientState, index: number): ClientStep {
   const { unsent: from, made, phase } = state
-  if (from === undefined || !state.isAnswered) return still(state)
+  // it cannot have served what it lacks, and would have everything sent at once
+  if (from === undefined || !state.isAnswered || index >= from) return still(state)
   const to = Math.max(from - 1, Math.min(made, index + channelLimits.resentPayments))
   const effects: ClientEffect[] = from <= to ? [{ type: 'resend', from, to }] : []
   if (to === made && phase === 'closing') effects.push({ type: 'send', message: closeMessage(context, state) })

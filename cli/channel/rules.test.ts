@@ -208,6 +208,17 @@ describe('a client', () => {
     expect([pair.faults(), pair.claim()]).toMatchObject([[], { form: 'joint', index: count }])
   })
 
+  it('sends no more for a unit that the vendor claims to have served without its payment (CC3)', () => {
+    const count = channelLimits.resentPayments + 10
+    const pair = pairOf({ suite: 'xor', paymentsMax: count }).pay(count)
+    pair.isCut = true
+    pair.tellClient({ type: 'connected' })
+    pair.tellClient({ type: 'received', message: { type: 'held', index: 0, word: pair.clientStored[0]!.word } })
+    const served = (index: number) =>
+      pair.tellClient({ type: 'received', message: { type: 'served', index, content: Uint8Array.of(1) } })
+    expect([served(count), served(1)]).toEqual([[], [{ type: 'resend', from: count - 9, to: count - 9 }]])
+  })
+
   it('pays nothing after a start until the vendor has answered (CC3)', () => {
     const pair = pairOf().pay(3)
     pair.client = resumedClient(pair.channel.client, pair.clientStored[0]!, pair.clientStored[2]!, 2, 'open')
