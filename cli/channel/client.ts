@@ -210,6 +210,11 @@ export class ChannelClient {
     return this.#state.phase
   }
 
+  /** True once the vendor has said what it holds. Nothing is paid before. */
+  get isCurrent(): boolean {
+    return this.#state.isCurrent
+  }
+
   /** Keeps a stream to the vendor from now on. */
   connect(host: Host, multiaddrs: readonly string[]): void {
     let isAnswered = false
@@ -369,9 +374,9 @@ export class ChannelClient {
     for (const effect of effects) this.#perform(effect)
   }
 
-  /** Sends only on the stream for which the message was meant, because a newer one starts with `hello`. */
-  #send(message: ClientMessage): void {
-    if (this.#unheard === 0) this.#link?.send(encodeMessage(message))
+  /** Sends only on the stream for which the message was meant, because a newer one starts with `hello`. False if that is gone. */
+  #send(message: ClientMessage): boolean {
+    return this.#unheard === 0 && (this.#link?.send(encodeMessage(message)) ?? false)
   }
 
   async #persist(effects: readonly ClientEffect[]): Promise<void> {
@@ -393,7 +398,7 @@ export class ChannelClient {
       case 'resend':
         for (let index = effect.from; index <= effect.to; index++) {
           const payment = this.#options.store.payment(this.#context.channel, index)!
-          this.#send({ type: 'payment', payment })
+          if (!this.#send({ type: 'payment', payment })) break
         }
         return
       case 'content': {

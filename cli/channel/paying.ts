@@ -116,7 +116,8 @@ export async function payIn(
     }
     if (over.signal.aborted) return run.result(toMupibError(over.signal.reason).message)
     if (!isServed()) return run.result(`${client.made - client.served} paid units have not arrived`)
-    return run.result(hasEnded ? 'the vendor has ended the channel' : null)
+    if (hasEnded) return run.result('the vendor has ended the channel')
+    return run.result(client.isCurrent || run.total === 0 ? null : 'the vendor has not answered')
   } finally {
     clearInterval(ticking)
     await connection.stop()
@@ -182,6 +183,8 @@ export async function closeWithoutVendor(
 }
 
 class Run {
+  /** Payments that it is to make. */
+  readonly total: number
   readonly #client: ChannelClient
   readonly #terms: { readonly unit: bigint; readonly paymentsMax: number }
   readonly #channel: Digest
@@ -189,7 +192,6 @@ class Run {
   readonly #startedAt = performance.now()
   readonly #latencies: number[] = []
   readonly #madeBefore: number
-  readonly #total: number
   #begun = 0
   #served = 0
   #ended: string | null = null
@@ -206,7 +208,7 @@ class Run {
     this.#options = options
     this.#madeBefore = client.made
     const left = terms.paymentsMax - client.made
-    this.#total = Math.min(options.count ?? left, left)
+    this.total = Math.min(options.count ?? left, left)
   }
 
   async pay(signal: AbortSignal): Promise<void> {
@@ -214,7 +216,7 @@ class Run {
     const over = seconds === undefined ? signal : deadline(seconds * 1000, signal)
     // once it is over, units already paid for get some more time
     const impatient = new Promise<void>(resolve => {
-      const give = (): void => void setTimeout(resolve, lastUnitsMs).unref()
+      const give = (): void => (this.#client.isCurrent ? void setTimeout(resolve, lastUnitsMs).unref() : resolve())
       if (over.aborted) give()
       else over.addEventListener('abort', give, { once: true })
     })
@@ -225,7 +227,7 @@ class Run {
 
   async #payOn(over: AbortSignal): Promise<void> {
     const { rate } = this.#options
-    while (this.#begun < this.#total && !over.aborted && this.#ended === null) {
+    while (this.#begun < this.total && !over.aborted && this.#ended === null) {
       const place = this.#begun++
       if (rate !== undefined) {
         const dueMs = this.#startedAt + (place * 1000) / rate - performance.now()

@@ -144,7 +144,12 @@ export class WalletChannels {
       return await this.goOn(channel)
     } catch (error) {
       const { code, message, hint, fields } = toMupibError(error)
-      // once the ledger has opened it, an error is only the vendor's word
+      if (!isOutcomeUnknown(code) && this.store.certified(channel))
+        // only the vendor's word, which may advise to repeat the command
+        throw new MupibError('refused', `the bank holds the money, but ${name} does not serve the channel (${code})`, {
+          hint: `mupib channel open --channel ${channel} tries again, and "close --alone" ends it`,
+          cause: error,
+        })
       if (neverOpened.includes(code) && !this.store.certified(channel)) await this.store.drop(channel)
       if (!isOutcomeUnknown(code)) throw error
       // the same command again would open a second channel

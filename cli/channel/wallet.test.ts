@@ -43,7 +43,7 @@ import { Goods } from '../vendor/goods.ts'
 import { openVendorHome } from '../vendor/home.ts'
 import { VendorStore } from '../vendor/store.ts'
 import { openWalletHome } from '../wallet/home.ts'
-import { draftChannel } from './client.ts'
+import { ChannelClient, draftChannel } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { ChannelConnection } from './connection.ts'
 import { channelLimits, channelWork } from './limits.ts'
@@ -286,6 +286,13 @@ describe('a channel of a wallet', () => {
     expect(await paying).toMatchObject({ ended: 'not paid: expired' })
   })
 
+  it('reports a vendor that never answers, also if the run has no number of payments to reach', async () => {
+    const pair = await Pair.start()
+    await pair.open(100)
+    vi.spyOn(ChannelClient.prototype, 'connect').mockReturnValue()
+    expect(await pair.pay(100, { seconds: 0.05 })).toMatchObject({ paid: 0, ended: 'the vendor has not answered' })
+  })
+
   it('is offered again to a vendor that knows it no more', async () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)
@@ -370,8 +377,8 @@ describe('a channel of a wallet', () => {
 
   it('stays in the wallet if the vendor refuses it after the bank has taken the money', async () => {
     const pair = await Pair.start()
-    vi.spyOn(pair.till.channels!, 'show').mockRejectedValue(new MupibError('bad_input', 'no'))
-    await expect(pair.open(100)).rejects.toMatchObject({ code: 'bad_input' })
+    vi.spyOn(pair.till.channels!, 'show').mockRejectedValue(new MupibError('insufficient_funds', 'nothing was taken'))
+    await expect(pair.open(100)).rejects.toThrow('the bank holds the money, but kiosk does not serve the channel')
     await closeChannel(pair.whose, undefined, { alone: true, wait: true })
     expect(await pair.balances()).toEqual({ client: money, vendor: 0n, escrow: 0n })
   })
