@@ -19,7 +19,7 @@ async function serve(home: AuditorHome, output: Output, recover: boolean): Promi
   )
   await serveParty(home, output, async log => {
     const { idleMs } = home.genesis.timing
-    const auditor = await askingLedger(output, () => Auditor.open({ home, recover, log }), { recover, idleMs })
+    const auditor = await askingLedger(output, log => Auditor.open({ home, recover, log }), { recover, idleMs, log })
     const options = { identity: identityOf(home), checks: auditor.checks }
     return {
       title: 'the auditor',

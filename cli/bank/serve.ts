@@ -22,8 +22,9 @@ async function serve(home: BankHome, output: Output, recover: boolean): Promise<
   ])
   await serveParty(home, output, async log => {
     const checks = new CertificateChecks(home.roots, home.members)
-    const open = () => Bank.open({ home, policy: issuePolicyOf(home, checks), recover, log })
-    const bank = await askingLedger(output, open, { recover, idleMs: home.genesis.timing.idleMs })
+    const policy = issuePolicyOf(home, checks)
+    const { idleMs } = home.genesis.timing
+    const bank = await askingLedger(output, log => Bank.open({ home, policy, recover, log }), { recover, idleMs, log })
     return {
       title: 'the bank',
       server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),

@@ -42,7 +42,7 @@ async function open(): Promise<{ readonly members: Members; readonly book: Membe
   const book = await MemberBook.open(members, database)
   const follower = await MemberFollower.open(client, book, {
     home: { role: 'bank', name: 'bank', fingerprint: net.genesis.members[0]!.certificate.fingerprint },
-    log: ({ error }) => logged.push(error),
+    log: ({ error }) => logged.push(String(error)),
     stopOn: error => errors.push(error),
   })
   const close = async (): Promise<void> => {
@@ -77,6 +77,19 @@ function end(role: 'bank' | 'auditor', number = 1, previous = zeroDigest): Membe
   const { name, certificate, tokenValue } = memberOf(role)
   return { kind: 'membership', action: 'end', ...heading(number, previous), name, role, certificate, tokenValue }
 }
+
+it('reports how far it has come after a long absence', async () => {
+  const book = await MemberBook.open(new Members(net.genesis), database)
+  async function* follow() {
+    for (let height = 6_000; height <= 30_000; height += 6_000) yield { height, answers: [] }
+  }
+  const [home, log] = [{ role: 'bank', name: 'other', fingerprint: other } as const, vi.fn()]
+  const far = { height: async () => 30_000, follow } as unknown as LedgerClient
+  toClose.push(book, await MemberFollower.open(far, book, { home, log, stopOn: error => errors.push(error) }))
+  expect(log.mock.calls.flat()).toEqual(
+    [12_000, 24_000].map(height => ({ kind: 'catching_up', height, target: 30_000 })),
+  )
+})
 
 describe('revocations', () => {
   it("are known when it opens, and when they come: a user's that the ledger never saw, an auditor's", async () => {

@@ -4,6 +4,7 @@ import type { Digest } from '../../proto/hash.ts'
 import type { Role } from '../../proto/records.ts'
 import { decidedRecords } from './decided-records.ts'
 import { authorityKinds, type MemberBook } from './member-book.ts'
+import type { PartyLog } from './party-log.ts'
 
 /**
  * How many blocks a party waits for before it continues without its store: what the lost store submitted last may still
@@ -11,10 +12,13 @@ import { authorityKinds, type MemberBook } from './member-book.ts'
  */
 export const blocksAfterLoss = 2
 
+/** A party that catches up reports so often, in blocks: every few seconds, and about once for each idle day. */
+const blocksPerReport = 10_000
+
 /** The party that follows. */
 interface Owner {
   readonly home: { readonly role: Role; readonly name: string; readonly fingerprint: Digest }
-  log(event: { readonly kind: string; readonly error: string }): void
+  readonly log: PartyLog
   stopOn(error: unknown): void
 }
 
@@ -47,7 +51,12 @@ export class MemberFollower {
   #catchUp(height: number): Promise<void> {
     return new Promise((resolve, reject) => {
       let isThere = false
+      let reported = this.#book.height
       const note = (): void => {
+        if (!isThere && this.#book.height >= reported + blocksPerReport) {
+          reported = this.#book.height
+          this.#owner.log({ kind: 'catching_up', height: reported, target: height })
+        }
         isThere ||= this.#book.height >= height && !this.#awaitsCertificate()
         if (isThere) resolve()
       }

@@ -41,6 +41,18 @@ it('says that a recovery waits for blocks before it lists what may be wrong', ()
   expect(progress).toHaveBeenLastCalledWith(expect.stringContaining('revoked'))
 })
 
+it('shows how far it has caught up instead', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const progress = vi.fn()
+  void askingLedger({ progress }, log => {
+    setTimeout(() => log({ kind: 'catching_up', height: 10_000, target: 66_000 }), 9_000)
+    return new Promise(() => {})
+  })
+  vi.advanceTimersByTime(18_000)
+  expect(progress.mock.calls.slice(1)).toEqual([[expect.stringContaining('block 10000 of 66000')]])
+})
+
 it('does not simply advise another port, since the original of a copy may hold this one', async () => {
   const original = Fastify()
   onTestFinished(() => original.close())

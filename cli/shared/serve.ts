@@ -40,11 +40,14 @@ export async function serveParty(
 /** Longer than a start takes in a healthy network, in milliseconds. */
 const slowStartMs = 10_000
 
-/** Runs a start that needs the ledger. Validators hang up on a key without giving a reason, so a slow start lists the usual ones. */
+/**
+ * Runs a start that needs the ledger. Validators hang up on a key without giving a reason, so a slow start lists the usual
+ * ones, unless the party's events show that it catches up.
+ */
 export async function askingLedger<T>(
   output: Pick<Output, 'progress'>,
-  start: () => Promise<T>,
-  { recover, idleMs } = { recover: false, idleMs: 0 },
+  start: (log: PartyLog) => Promise<T>,
+  { recover = false, idleMs = 0, log = () => {} }: { recover?: boolean; idleMs?: number; log?: PartyLog } = {},
 ): Promise<T> {
   const blocksMs = recover ? blocksAfterLoss * idleMs : 0
   const blocks = `, then waiting for ${blocksAfterLoss} new blocks, up to ${Math.ceil(blocksMs / 1000)} s if it is idle`
@@ -52,7 +55,11 @@ export async function askingLedger<T>(
   const hint =
     'still waiting: validators must be running and reachable, and the certificate must be admitted and its key not revoked'
   const timer = setTimeout(() => output.progress(hint), blocksMs + slowStartMs)
-  return start().finally(() => clearTimeout(timer))
+  return start(event => {
+    if (event.kind !== 'catching_up') return log(event)
+    timer.refresh()
+    output.progress(`catching up with the ledger: block ${event.height} of ${event.target}`)
+  }).finally(() => clearTimeout(timer))
 }
 
 /** Finds a port that is taken before anything is opened. */
