@@ -12,6 +12,7 @@ import { atMost } from '../shared/timers.ts'
 import type { VendorChannelShown } from '../vendor/channels.ts'
 import { openVendorHome, vendorFolder } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
+import { hasLapsed } from './limits.ts'
 import { closeWithoutVendor, closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
 import type { Reputation } from './relays.ts'
 import { type ClientChannelShown, notOpenYet, type OpeningOptions, WalletChannels } from './wallet-channels.ts'
@@ -105,10 +106,11 @@ async function closed(
   if (before?.state === 'settled') return before
   // after a claim, a draft could still be opened but never be paid from
   if (!before) {
-    const opened = await channels.ledger.anyStatus(channel, channels.terms(channel)).catch(error => {
-      throw ['not_found', 'undecided'].includes(toMupibError(error).code) ? notOpenYet(channel) : error
+    const status = await channels.ask(channel).catch(error => {
+      if (!['not_found', 'undecided'].includes(toMupibError(error).code)) throw error
+      if (!hasLapsed(channels.terms(channel), channels.home.genesis)) throw notOpenYet(channel)
+      throw new MupibError('not_found', 'this channel was never opened', { hint: 'the bank gives back what it held' })
     })
-    const status = await channels.learn(opened)
     if (status.state === 'settled') return status
   }
   const claim = await claimOf(channels, channel, alone, signal)
@@ -116,7 +118,7 @@ async function closed(
   return channels.learn(await channels.ledger.close(channel, channels.terms(channel), claim))
 }
 
-/** Returns the client's final claim; undefined if the vendor says that the channel has already ended. */
+/** Returns the client's final claim; undefined if there can be none because the channel has already ended. */
 async function claimOf(
   channels: WalletChannels,
   channel: Digest,
@@ -125,13 +127,12 @@ async function claimOf(
 ): Promise<ChannelClaim | undefined> {
   const stored = channels.store.progress(channel)?.claim
   if (stored) return stored
-  if (alone) return closeWithoutVendor(channels, channel, signal)
   try {
-    return await closeWithVendor(channels, channel, signal)
+    return await (alone ? closeWithoutVendor : closeWithVendor)(channels, channel, signal)
   } catch (error) {
     if (!['refused', 'already_settled'].includes(toMupibError(error).code)) throw error
-    const { state } = await channels.ask(channel)
-    if (state === 'open') throw error
+    const status = await channels.ask(channel).catch(() => undefined)
+    if (!status || status.state === 'open') throw error
     return undefined
   }
 }

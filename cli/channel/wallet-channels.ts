@@ -269,9 +269,9 @@ export class WalletChannels {
     })
   }
 
-  /** Asks the bank for a channel's status, and stores it. Throws `unreachable`, `undecided`. */
+  /** Asks for a channel's status, at an auditor if the bank is away, and stores it. Throws `unreachable`, `undecided`. */
   async ask(channel: Digest): Promise<ChannelStatus> {
-    return this.learn(await this.ledger.status(channel, this.ledger.bankOf(this.terms(channel))))
+    return this.learn(await this.ledger.anyStatus(channel, this.terms(channel)))
   }
 
   /** Waits until the ledger has settled a channel. Throws `stopped`, `unreachable`. */

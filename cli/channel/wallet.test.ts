@@ -390,7 +390,11 @@ describe('a channel of a wallet', () => {
     const [{ channel }] = (await showChannels(pair.whose)) as [ClientChannelShown]
     const notOpen = { code: 'undecided', hint: `mupib channel open --channel ${channel}` }
     await expect(pair.pay(1)).rejects.toMatchObject(notOpen)
-    await expect(closeChannel(pair.whose, channel, { alone: true, wait: false })).rejects.toMatchObject(notOpen)
+    const close = () => closeChannel(pair.whose, channel, { alone: true, wait: false })
+    await expect(close()).rejects.toMatchObject(notOpen)
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 3_600_000, shouldAdvanceTime: true })
+    await expect(close()).rejects.toThrow('never opened')
+    vi.useRealTimers()
     const other = await pair.open()
     expect(await closeChannel(pair.whose, undefined, { alone: false, wait: false })).toMatchObject({ channel: other })
     await openChannel(pair.whose, { channel })
@@ -771,6 +775,12 @@ describe('a channel of a wallet', () => {
     const settled = { state: 'settled', paid: 16n }
     await eventually(async () => expect(await pair.till.channels!.show(channel)).toMatchObject(settled), 10_000)
     expect(silent.calls).toBeGreaterThan(0)
+
+    // a client that comes back after the expiry hears of it there too
+    const { expiry } = await pair.till.channels!.show(channel)
+    pair.world.address('bank', 'http://127.0.0.1:1')
+    vi.useFakeTimers({ toFake: ['Date'], now: expiry, shouldAdvanceTime: true })
+    expect(await closeChannel(pair.whose, channel, { alone: true, wait: false })).toMatchObject(settled)
   })
 
   it('has its claim carried by an auditor if the bank answers with what was true before', async () => {
