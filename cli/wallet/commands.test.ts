@@ -4,7 +4,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { afterEach, expect, it, vi } from 'vitest'
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { seedOfName } from '../../node/testing/client.ts'
 import { parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -159,6 +159,25 @@ it('recover does not call an order open that the bank has refused', async () => 
   })
 })
 
+it.for([
+  ['payBy', 0, 5n],
+  ['expiry', 1, 0n],
+] as const)('recover gives back tokens that arrive after their %s', async ([date, exitCode, money]) => {
+  world = await PartyWorld.start()
+  await world.scriptedAuditor()
+  const wallet = await world.wallet('alice', 5)
+  vi.spyOn(world.bank, 'handOut').mockImplementationOnce(() => {
+    throw new MupibError('stopped', 'the bank stops')
+  })
+  await expect(wallet.withdraw(5)).rejects.toMatchObject({ code: 'stopped' })
+  await wallet.close()
+  const [publication] = await world.bank.publications()
+  vi.useFakeTimers({ toFake: ['Date'], now: publication![date] + 1, shouldAdvanceTime: true })
+  onTestFinished(() => void vi.useRealTimers())
+  const recovered = await run('user', 'recover', '--dir', wallet.home.dir)
+  expect([recovered.exitCode, world.moneyOf(wallet)]).toEqual([exitCode, money])
+})
+
 it('pay and return say how it went, also by their exit codes', async () => {
   world = await PartyWorld.start()
   const auditor = await world.scriptedAuditor()
@@ -181,7 +200,9 @@ it('pay and return say how it went, also by their exit codes', async () => {
   decideBlock(world.net.ledger, wallet.home.key, [payWith(wallet.home.network, wallet.home.key, spent)])
   expect(await user('return', '--count', '1')).toMatch(/^1 entry/)
   world.address('bank', 'http://127.0.0.1:1')
-  expect(await user('return', '--all')).toMatch(/^3 entry/)
+  for (const command of ['return', 'withdraw'])
+    expect(await user(command, '--count', '1')).toMatch(/^3 .*nothing was begun/)
+  expect(await user('balance', '--offline')).toMatch(/^tokens +2 free.*^open entries +1$/ms)
   expect(failure(await run('user', 'create', '../alice', '--dir', world.net.dir))).toEqual([2, 'usage'])
   world.address('bank', await silentFor(5_000))
   expect(await user('balance')).toMatch(/^0 wallet/)

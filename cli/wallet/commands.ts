@@ -7,7 +7,6 @@ import { underWay } from '../shared/interrupt.ts'
 import { type Output, pairs, printableLine, short, table } from '../shared/output.ts'
 import { newFile } from '../shared/output-paths.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
-import type { Entry } from './entries.ts'
 import type { Purchase } from './payments.ts'
 import type { Outcome, Wallet, WalletSettings } from './wallet.ts'
 
@@ -93,6 +92,7 @@ function addWithdraw(user: Command): void {
     .examples('mupib user withdraw --count 100 --user alice')
     .does((output, options: UserOptions & { count: number }) =>
       withWallet(output, options, async wallet => {
+        await wallet.reachBank()
         output.progress(`ordering ${options.count} tokens; they come once their publication is final`)
         const entry = await wallet.withdraw(options.count)
         const { entryView } = await entriesModule()
@@ -189,6 +189,7 @@ function addReturn(user: Command): void {
           const { MupibError } = await import('../../proto/errors.ts')
           throw new MupibError('usage', 'how many? give one of --count N, --all and --unchecked')
         }
+        await wallet.reachBank()
         const outcomes = await (options.unchecked ? wallet.returnUnchecked() : wallet.returnTokens(options.count))
         const rows = await Promise.all(outcomes.map(outcomeJson))
         output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free'))
@@ -213,10 +214,10 @@ function addRecover(user: Command): void {
           () =>
             `${outcomeTable(rows, 'nothing is open')}${problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''}`,
         )
-        const first: Entry | undefined = outcomes.find(
-          ({ entry, problem: of }) => of && entry.kind !== 'payment',
-        )?.entry
-        if (problem || first) process.exitCode = exitCodes.refused
+        const { isShortReturn } = await entriesModule()
+        const hasFailed = ({ entry, problem }: Outcome) =>
+          entry.kind !== 'payment' && (problem || (entry.kind === 'return' && isShortReturn(entry)))
+        if (problem || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
       }),
     )
 }

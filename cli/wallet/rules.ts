@@ -225,18 +225,17 @@ export function chooseTokens(
 function shortOf(
   count: number,
   fit: number,
-  { unchecked, pledged, old }: { readonly unchecked: number; readonly pledged: number; readonly old: number },
+  { unchecked, pledged, returning, old }: Readonly<Record<'unchecked' | 'pledged' | 'returning' | 'old', number>>,
 ): MupibError {
-  const hint =
-    unchecked > 0
-      ? `${unchecked} tokens of the restored wallet are not checked yet: mupib user recover`
-      : pledged > 0
-        ? `${pledged} tokens are in open payments: mupib user recover`
-        : old > 0
-          ? `${old} tokens are too old to pay: mupib user return --all gets their money back until they expire`
-          : 'mupib user withdraw gets more'
+  const others = [
+    [unchecked, 'of the restored wallet are not checked yet: mupib user recover'],
+    [pledged, 'are in open payments: mupib user recover'],
+    [returning, 'are on their way back to the bank: mupib user recover'],
+    [old, 'are too old to pay: mupib user return --all gets their money back until they expire'],
+  ] as const
+  const [held, why] = others.find(([tokens]) => tokens > 0) ?? []
   return new MupibError('insufficient_tokens', `${count} tokens are needed and ${fit} are free`, {
-    hint,
+    hint: why ? `${held} tokens ${why}` : 'mupib user withdraw gets more',
     unchecked,
     pledged,
   })

@@ -656,6 +656,10 @@ describe('giving back', () => {
       { entry: { refunded: undefined }, problem: { code: 'unreachable' } },
     ])
     expect(wallet.balance()).toMatchObject({ tokens: 0, returning: 3 })
+    await world.till('kiosk')
+    await expect(wallet.pay(newspaper())).rejects.toMatchObject({
+      hint: expect.stringMatching(/^3 tokens are on their way/),
+    })
     world.address('bank', base)
     expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { refunded: 3 } }])
     expect([wallet.balance().returning, world.moneyOf(wallet)]).toEqual([0, 10n])

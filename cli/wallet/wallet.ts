@@ -167,8 +167,20 @@ export class Wallet {
     )
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
     const old = mayBeOld ? await this.#checkStore().then(() => undefined, toMupibError) : undefined
+    outcomes.push(...(await this.#returnLate(outcomes)))
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
     return { outcomes, problem: problem ?? unasked ?? old }
+  }
+
+  /** Gives back tokens that have arrived too old to pay. They may be about to expire, and look like a success. */
+  async #returnLate(outcomes: readonly Outcome[]): Promise<readonly Outcome[]> {
+    const arrived = outcomes.map(({ entry }) => entry.kind === 'withdrawal' && entry.publication)
+    const late = () =>
+      this.book.tokensIn('free').filter(({ group }) => arrived.includes(group.publication) && group.payBy <= Date.now())
+    if (late().length === 0) return []
+    // if the store turns out to be old, the tokens become unchecked instead
+    await this.#checkStore().catch(() => {})
+    return this.#finishReturns(await beginReturns(this.home, this.book, undefined, late()))
   }
 
   #recoverEntry(entry: Entry): Promise<Outcome> {
@@ -283,6 +295,21 @@ export class Wallet {
   /** Returns the account at the bank, according to the bank. */
   account(limits?: CallLimits): Promise<Record<string, unknown>> {
     return this.#parties.bank(this.home.own.bank, 'GET', '/account', undefined, limits)
+  }
+
+  /**
+   * Throws `unreachable` or `timeout` if the bank does not answer at all. An order or a return cannot be taken back, and
+   * would tie up money for as long as the bank is away.
+   */
+  async reachBank(): Promise<void> {
+    await this.account().catch(async error => {
+      const { code, message } = toMupibError(error)
+      if (code !== 'unreachable' && code !== 'timeout') return
+      await this.#news.refresh()
+      // what needs no answer of a removed bank goes on
+      if (this.home.members.hasEnded('bank', this.home.own.bank)) return
+      throw new MupibError(code, message, { hint: 'nothing was begun; repeat it when the bank is back', cause: error })
+    })
   }
 
   /** Returns the newest entries, newest first. */
