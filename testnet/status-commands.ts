@@ -14,7 +14,7 @@ const watchEveryMs = 1_000
 const clearScreen = '\u001b[2J\u001b[H'
 
 /** States of which a process cannot tell itself, as people say them. */
-const stateTexts: Readonly<Record<string, string>> = { dead: 'down', silent: 'unreachable' }
+const stateTexts = new Map(Object.entries({ dead: 'down', silent: 'unreachable' }))
 
 const reasonText = ({ reason, clock, state }: ActorStatus): string => {
   const shift = clock?.offsetMs ? `clock ${clock.offsetMs > 0 ? '+' : ''}${clock.offsetMs / 1_000} s` : undefined
@@ -29,7 +29,7 @@ function statusText({ validators, bank, auditor, auditors, vendors, relay, leade
       { head: 'name', cell: row => row.name },
       {
         head: 'state',
-        cell: row => `${stateTexts[shown(row.state)] ?? shown(row.state)}${row.name === leader ? ', leads' : ''}`,
+        cell: row => `${stateTexts.get(shown(row.state)) ?? shown(row.state)}${row.name === leader ? ', leads' : ''}`,
       },
       ...progressColumns,
       { head: 'reason', cell: reasonText },

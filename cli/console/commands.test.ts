@@ -10,10 +10,7 @@ it.each([
   ['v1 v2 v1', 'v1-1 v2 v1-3'],
   ['v1 v1 v1-2 v1-2-2', 'v1-1 v1-2-2-2 v1-2 v1-2-2'],
 ])('validators that call themselves %s are shown as %s', async (claimed, shown) => {
-  vi.spyOn(status, 'askValidator').mockImplementation(async ({ http = '' }) => ({
-    answer: { name: new URL(http).host },
-    http,
-  }))
+  vi.spyOn(status, 'readStatus').mockImplementation(async http => ({ name: new URL(http).host }))
   const validators = await validatorsOf('', claimed.split(' '))
   expect(validators.map(({ name }) => name).join(' ')).toBe(shown)
 })

@@ -15,7 +15,7 @@ interface Options {
 
 /** Returns the validators with these addresses, or those in a directory. Throws `usage`, `bad_config`. */
 export async function validatorsOf(dir: string, nodes: readonly string[]): Promise<WatchedValidator[]> {
-  const { addressesOf, askValidator, validatorFolders } = await import('../node/status.ts')
+  const { addressesOf, readStatus, validatorFolders } = await import('../node/status.ts')
   if (nodes.length === 0) {
     const { readRunFile } = await import('../shared/run-file.ts')
     return validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
@@ -24,8 +24,8 @@ export async function validatorsOf(dir: string, nodes: readonly string[]): Promi
     nodes.map(async node => {
       const http = addressesOf({ dir, http: node })[0]!
       // one that is down is watched all the same
-      const told = await askValidator<{ name?: unknown } | null>({ dir, http }, '/status').catch(() => undefined)
-      return { name: typeof told?.answer?.name === 'string' ? told.answer.name : new URL(http).host, http }
+      const told = await readStatus(http, {}).catch(() => undefined)
+      return { name: typeof told?.name === 'string' ? told.name : new URL(http).host, http }
     }),
   )
   // names are the validators' own word, and the page looks them up by name

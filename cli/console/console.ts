@@ -7,7 +7,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { auditorHomes } from '../evidence/evidence.ts'
 import { statOf } from '../shared/files.ts'
-import { call, silentMs } from '../shared/http.ts'
+import { readPage, silentMs } from '../shared/http.ts'
 import type { Now } from './api.ts'
 import { bundlePage } from './bundle.ts'
 import { addLookups } from './lookups.ts'
@@ -103,6 +103,6 @@ function addValidatorPages(api: FastifyInstance, validators: readonly WatchedVal
       const path = page.replace(/:(\w+)/, (_, part: string) => encodeURIComponent(params[part]!))
       const search = new URLSearchParams(query as Record<string, string>)
       // the page waits for every validator, and a browser opens only six connections
-      return call(http, 'GET', `${path}?${search}`, undefined, { limitMs: silentMs })
+      return readPage(http, `${path}?${search}`, { limitMs: silentMs })
     })
 }

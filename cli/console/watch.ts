@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { NodeEvent } from '../../node/monitoring/http.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
-import { call } from '../shared/http.ts'
+import { readPage } from '../shared/http.ts'
 import { nodeEvents } from '../shared/node-events.ts'
 import type { Json } from '../shared/output.ts'
 import { percentile } from '../shared/statistics.ts'
@@ -173,7 +173,7 @@ export class Watch {
       if (url !== undefined) {
         this.#askedAt.set(name, performance.now())
         try {
-          const status = await call<Json>(url, 'GET', '/status', undefined, {
+          const status = await readPage<Json>(url, '/status', {
             ...statusLimits,
             signal: this.#stop.signal,
           })

@@ -12,7 +12,7 @@ import { type Asked, addressesOf } from '../node/status.ts'
 import { identityOf, type PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { genesisFileOf, statOf } from '../shared/files.ts'
-import { call, ownService, replyBytes, silentMs } from '../shared/http.ts'
+import { ownService, readPage, replyBytes, silentMs } from '../shared/http.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { Evidence, VerifiedEvidence } from './claims.ts'
 import { evidenceFormat, evidenceId, evidenceToJson, parseEvidence } from './evidence-file.ts'
@@ -112,7 +112,7 @@ async function keptByValidators(asked: AskedForEvidence, network: Digest): Promi
   // one that is named gets all the time that a long list takes
   const limits = { replyBytesMax: replyBytes.long, ...(asked.http === undefined && { limitMs: silentMs }) }
   const answers = await Promise.allSettled(
-    addressesOf(asked).map(http => call<KeptByValidator[]>(http, 'GET', '/evidence', undefined, limits)),
+    addressesOf(asked).map(http => readPage<KeptByValidator[]>(http, '/evidence', limits)),
   )
   const lists = answered(answers, asked)
   const failed = answers.find(answer => answer.status === 'rejected')

@@ -1,6 +1,6 @@
 // A validator's commands in this process: a question on a terminal, and validators that do not answer.
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -57,23 +57,33 @@ it('status calls a validator silent that does not answer within seconds', async 
   expect(await networkStatus(network.folder)).toEqual([{ name: 'v1', state: 'silent', pid: process.pid }])
 })
 
-it('asks the next validator if one is silent, and takes its refusal for the answer', async () => {
-  const refusal = { error: { code: 'not_found', message: 'no such token' } }
-  const server = createServer((_, reply) => reply.writeHead(404).end(JSON.stringify(refusal))).listen(0, '127.0.0.1')
-  onTestFinished(() => void server.close())
-  await once(server, 'listening')
-  const several = join(dir, 'several')
-  const addresses = [await silentFor(1_000), `http://127.0.0.1:${(server.address() as AddressInfo).port}`]
-  for (const [at, http] of addresses.entries()) {
-    mkdirSync(join(several, 'validators', `v${at}`), { recursive: true })
-    writeFileSync(join(several, 'validators', `v${at}`, 'run.json'), JSON.stringify({ pid: process.pid, http }))
+it.for([
+  ['one is silent and the other refuses', ['silent', 'not_found'], { code: 'not_found' }],
+  ['one of four denies it', ['not_found', 'answers', 'answers', 'answers'], { name: 'honest' }],
+  ['two of four deny it', ['not_found', 'not_found', 'silent', 'answers'], { code: 'not_found' }],
+  ['one sends a text', ['text', 'answers'], { name: 'honest' }],
+  [
+    'the only one claims a bug',
+    ['bug'],
+    { code: 'unreachable', message: expect.stringMatching(/^http.* answers: no$/), hint: undefined },
+  ],
+] as const)('asks one validator after another: %s', async ([, kinds, expected]) => {
+  const addressOf = async (kind: string): Promise<string> => {
+    if (kind === 'silent') return silentFor(1_000)
+    const page = { answers: { name: 'honest' }, text: 'honest' }[kind]
+    const body = JSON.stringify(page ?? { error: { code: kind, message: 'no', hint: 'remove your store' } })
+    const server = createServer((_, reply) => reply.writeHead(page ? 200 : 404).end(body)).listen(0, '127.0.0.1')
+    onTestFinished(() => void server.close())
+    await once(server, 'listening')
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   }
-  await expect(askValidator({ dir: several }, '/tokens/bank-1-0')).rejects.toMatchObject(refusal.error)
+  const nodes = await Promise.all(kinds.map(addressOf))
+  expect(await askValidator({ dir, nodes }, status.readStatus).catch(error => error)).toMatchObject(expected)
 })
 
-it('status takes a peer that is none for one that is not connected', async () => {
-  vi.spyOn(status, 'askValidator').mockResolvedValue({ answer: { peers: [null, { connected: true }] }, http: '' })
-  expect((await run('node', 'status', '--http', 'there', '--no-json')).output).toContain('1 of 2')
+it('status takes a peer that is none for one that is not connected, and cuts long texts', async () => {
+  vi.spyOn(status, 'readStatus').mockResolvedValue({ pid: 'x'.repeat(5_000), peers: [null, { connected: true }] })
+  expect((await run('node', 'status', '--http', 'there', '--no-json')).output).toMatch(/ x{1024}….*1 of 2/)
 })
 
 it('status refuses an address or a run file that is none', () => {

@@ -2,7 +2,6 @@
 import { exitCodes } from '../shared/errors.ts'
 import { type Output, pairs } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
-import type { ValidatorStatus } from './status.ts'
 import { statusText } from './status-text.ts'
 
 interface StatusOptions {
@@ -11,9 +10,9 @@ interface StatusOptions {
 }
 
 async function status(output: Output, options: StatusOptions): Promise<void> {
-  const { askValidator, networkStatus } = await import('./status.ts')
+  const { askValidator, networkStatus, readStatus } = await import('./status.ts')
   if (options.config !== undefined || options.http !== undefined) {
-    const { answer } = await askValidator<ValidatorStatus>({ dir: output.dir, ...options }, '/status')
+    const answer = await askValidator({ dir: output.dir, ...options }, readStatus)
     return output.result(answer, row => statusText([row]))
   }
   const rows = await networkStatus(output.dir)

@@ -3,9 +3,11 @@ import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { readValidatorConfig } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
 import { firstAnswer } from '../shared/first-answer.ts'
-import { call, silentMs } from '../shared/http.ts'
+import { type CallLimits, readPage, replyBytes, silentMs } from '../shared/http.ts'
+import { passingCodes } from '../shared/parts.ts'
 import { type RunInfo, readRunFile } from '../shared/run-file.ts'
 
 interface ValidatorFolder {
@@ -69,6 +71,10 @@ export function addressesOf({ dir, http, config, nodes }: Asked): readonly strin
 
 export type ValidatorStatus = Record<string, unknown>
 
+/** Returns what a process says of itself. Throws like `readPage`. */
+export const readStatus = (http: string, limits: CallLimits): Promise<ValidatorStatus> =>
+  readPage(http, '/status', { ...limits, replyBytesMax: replyBytes.short })
+
 /** Returns the status of all validators in a directory, including dead ones. */
 export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
   return Promise.all(
@@ -76,10 +82,7 @@ export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
       const running = readRunFile(runFile)
       if (!running) return { name, state: 'dead' }
       try {
-        return {
-          ...(await call<ValidatorStatus>(running.http, 'GET', '/status', undefined, { limitMs: silentMs })),
-          name,
-        }
+        return { ...(await readStatus(running.http, { limitMs: silentMs })), name }
       } catch {
         return { name, state: 'silent', pid: running.pid }
       }
@@ -90,23 +93,26 @@ export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
 /** How long a validator may be silent before the next one is asked as well, in milliseconds. */
 const patienceMs = 1_000
 
-/** Asks one validator after another until one answers, and returns which did. Throws its error, or `unreachable`. */
-export async function askValidator<T>(
-  asked: Asked,
-  path: string,
-): Promise<{ readonly answer: T; readonly http: string }> {
-  const asks = addressesOf(asked).map(http => async (signal: AbortSignal) => {
+/**
+ * Asks one validator after another, until `ask` has read and checked an answer. Throws the last refusal once more than
+ * a third have refused or none is left, or else `unreachable`.
+ */
+export async function askValidator<T>(asked: Asked, ask: (http: string, limits: CallLimits) => Promise<T>): Promise<T> {
+  const addresses = addressesOf(asked)
+  const refusals = new Map<string, unknown>()
+  const asks = addresses.map(http => async (signal: AbortSignal) => {
     try {
-      return { answer: await call<T>(http, 'GET', path, undefined, { signal }), http }
+      return { answer: await ask(http, { signal }) }
     } catch (error) {
-      if (error instanceof MupibError && (error.code === 'unreachable' || error.code === 'timeout')) throw error
-      // an answer as well
-      return { refusal: error }
+      if (!passingCodes.includes(toMupibError(error).code)) refusals.set(http, error)
+      // an answer as well, so that nobody waits for one that is silent
+      if (3 * refusals.size > addresses.length) return { refusal: error }
+      throw error
     }
   })
   const first = await firstAnswer(asks, patienceMs, new AbortController().signal).catch((failed: AggregateError) => {
-    throw failed.errors.at(-1)
+    throw [...refusals.values()].at(-1) ?? failed.errors.at(-1)
   })
   if ('refusal' in first) throw first.refusal
-  return first
+  return first.answer
 }

@@ -1,9 +1,9 @@
 // Calls our services over HTTP with JSON, and throws their errors as they were there.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Certificate } from '../../proto/certificates.ts'
-import { errorCodes, MupibError } from '../../proto/errors.ts'
+import { type ErrorCode, errorCodes, MupibError } from '../../proto/errors.ts'
 import { parseBounded } from './bounded-json.ts'
-import { ownFaults } from './errors.ts'
+import { ownFaults, toMupibError } from './errors.ts'
 import { exchange, type HttpReply } from './exchange.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
 import { toJson } from './output.ts'
@@ -166,8 +166,8 @@ async function patiently<T>(
 }
 
 /**
- * Calls a route that is open to anybody, unsigned: `call(run.http, 'GET', '/status')`. Throws the service's error,
- * `unreachable`, `timeout`.
+ * Calls a route without signatures, at a process that is trusted (otherwise `readPage`). Throws its error, `unreachable`,
+ * `timeout`.
  */
 export function call<T>(
   base: string,
@@ -178,6 +178,30 @@ export function call<T>(
 ): Promise<T> {
   const url = new URL(path, base)
   return patiently(limits, async left => readReply(await send(url, method, {}, bodyOf(body), left), url, left))
+}
+
+/** What a page may answer instead of its content. */
+const pageRefusals: readonly ErrorCode[] = ['not_found', 'undecided', 'rate_limited']
+
+/**
+ * Reads an unsigned page of another party, as an object or a list of unchecked shape. Its errors say whose word they are,
+ * and lose their advice. Throws `not_found`, `undecided`, `rate_limited`, `unreachable`, `timeout`, `stopped`.
+ */
+export function readPage<T extends object>(base: string, path: string, limits: CallLimits = {}): Promise<T> {
+  const url = new URL(path, base)
+  return patiently(limits, async left => {
+    const reply = await send(url, 'GET', {}, undefined, left)
+    try {
+      const page = readReply<T>(reply, url, left)
+      if (typeof page === 'object') return page
+      throw new MupibError('malformed', 'something that is no page')
+    } catch (cause) {
+      const { code, message, fields } = toMupibError(cause)
+      const { retryAfterMs } = fields
+      const kept = { cause, ...(typeof retryAfterMs === 'number' && { retryAfterMs }) }
+      throw new MupibError(pageRefusals.includes(code) ? code : 'unreachable', `${base} answers: ${message}`, kept)
+    }
+  })
 }
 
 /**

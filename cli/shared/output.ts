@@ -86,12 +86,18 @@ export interface Column<T> {
   readonly right?: boolean
 }
 
+/** Another party may have chosen the text, and every row is padded to the longest. */
+function cellText(value: unknown): string {
+  const text = String(value)
+  return text.length > 1_024 ? `${text.slice(0, 1_024)}…` : text
+}
+
 /** Formats a plain table with a header; returns `empty` if there are no rows. */
 export function table<T>(rows: readonly T[], columns: readonly Column<T>[], empty = 'none'): string {
   if (rows.length === 0) return empty
   const lines = [
     columns.map(column => column.head),
-    ...rows.map(row => columns.map(column => printableLine(String(column.cell(row))))),
+    ...rows.map(row => columns.map(column => printableLine(cellText(column.cell(row))))),
   ]
   const widths = columns.map((_, at) => lines.reduce((most, line) => Math.max(most, line[at]!.length), 0))
   return lines

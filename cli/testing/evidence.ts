@@ -178,3 +178,18 @@ export class Scene {
 export function forged<T extends HolderPayment>(payment: T, network: Digest, by: SigningKey = userKey('mallory')): T {
   return { ...payment, signature: signPayload(paymentDigest(network, payment), by) }
 }
+
+/** A validator's page of a token that a record has consumed. */
+export const tokenPage = (record: string) => ({
+  ...{ state: 'consumed', value: '1', issuedAt: 'once', payBy: 'soon', expiry: 'later', hash: zeroDigest },
+  consumed: {
+    record,
+    kind: 'tokenBlock',
+    by: 'auditor',
+    user: zeroDigest,
+    number: 1,
+    height: 2,
+    transaction: 0,
+    payload: zeroDigest,
+  },
+})

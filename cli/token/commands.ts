@@ -70,6 +70,8 @@ export function addTokenCommands(program: Command): void {
     )
     .does(async (output, serial: string, options: ProofOptions) => {
       const { proveToken } = await import('./proof.ts')
-      output.result(await proveToken({ dir: output.dir, ...options }, serial), proof => toJson(proof, 2))
+      output.result(await proveToken({ dir: output.dir, ...options }, serial, output.progress), proof =>
+        toJson(proof, 2),
+      )
     })
 }

@@ -5,9 +5,11 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { answerToJson } from '../../proto/proof.ts'
-import * as status from '../node/status.ts'
-import { forged, Scene } from '../testing/evidence.ts'
+import * as http from '../shared/http.ts'
+import { Members } from '../shared/members.ts'
+import { forged, Scene, tokenPage } from '../testing/evidence.ts'
 import { run } from '../testing/in-process.ts'
+import { proveToken } from './proof.ts'
 
 it('gets a user the evidence of a forged payment without the auditor, and believes no validator', async () => {
   const scene = await Scene.set()
@@ -19,11 +21,11 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
   scene.decide([scene.pay([first!]), forged(scene.pay([second!]), network)])
   const record = ledger.order.at(-1)!.digest
   const proof = answerToJson(ledger.answers.get(record)!)
-  const asked = vi.spyOn(status, 'askValidator')
+  const asked = vi.spyOn(http, 'readPage')
   onTestFinished(() => asked.mockRestore())
   const prove = (answer: object, ...args: string[]) => {
-    asked.mockResolvedValue({ answer: { consumed: { record }, proof, ...answer }, http: 'v1' })
-    return run('token', 'proof', ...args, '--dir', dir)
+    asked.mockResolvedValue({ ...tokenPage(record), proof, ...answer })
+    return run('token', 'proof', ...args, '--dir', dir, '--http', 'v1')
   }
   const file = join(dir, 'proof.json')
   fs.writeFileSync(file, (await prove({}, 'bank-1-1')).output)
@@ -32,15 +34,23 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
   expect((await prove({ consumed: undefined }, 'bank-1-1', '--record', record)).exitCode).toBe(0)
   scene.decide([scene.pay([first!])])
   const again = ledger.order.at(-1)!.digest
-  const duplicate = { consumed: { record: again }, proof: answerToJson(ledger.answers.get(again)!) }
+  const duplicate = { ...tokenPage(again), proof: answerToJson(ledger.answers.get(again)!) }
   for (const [answer, serial, error] of [
     [{ consumed: undefined }, 'bank-1-1', /not_found/],
     [duplicate, 'bank-1-0', /bad_proof.*did not consume/],
     [{}, 'bank-1-2', /bad_proof.*does not hold/],
     [{}, 'other-1-1', /bad_proof.*does not hold/],
-    [{ consumed: { record: zeroDigest } }, 'bank-1-1', /bad_proof.*another record/],
+    [tokenPage(zeroDigest), 'bank-1-1', /bad_proof.*another record/],
     [{ proof: { ...proof, stateRoot: zeroDigest } }, 'bank-1-1', /bad_proof/],
     [{ proof: null }, 'bank-1-1', /bad_proof/],
+    [tokenPage('\ud800'), 'bank-1-1', /malformed/],
   ] as const)
     expect((await prove(answer, serial)).errors).toMatch(error)
+
+  const bankOf = vi.spyOn(Members.prototype, 'bankOf').mockReturnValue(undefined)
+  onTestFinished(() => bankOf.mockRestore())
+  asked.mockResolvedValue({ ...tokenPage(record), proof })
+  const onGap = vi.fn()
+  await proveToken({ dir, http: 'v1' }, 'other-1-0', onGap)
+  expect(onGap).toHaveBeenCalledWith(expect.stringContaining("only http://v1 says that it is other's"))
 })

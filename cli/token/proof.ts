@@ -9,8 +9,11 @@ import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { proving } from '../evidence/verifier.ts'
 import { type Asked, askValidator } from '../node/status.ts'
 import { genesisFileOf } from '../shared/files.ts'
+import { type CallLimits, readPage } from '../shared/http.ts'
 import { Members } from '../shared/members.ts'
+import { isDigest } from '../shared/payment.ts'
 import { hasSerial, placeOf } from '../shared/serial.ts'
+import { publishedAt } from './show.ts'
 
 export interface ProofOptions {
   /** Digest of a token block or a return; by default of the one that consumed the token. */
@@ -20,29 +23,43 @@ export interface ProofOptions {
   readonly genesis?: string
 }
 
-async function consumerOf(asked: Asked, serial: string): Promise<string> {
-  const path = `/tokens/${encodeURIComponent(serial)}`
-  const { answer, http } = await askValidator<{ consumed?: { record?: unknown } }>(asked, path)
-  if (answer.consumed) return String(answer.consumed.record)
+async function consumerAt(http: string, serial: string, limits: CallLimits): Promise<string> {
+  const { consumed } = await publishedAt(http, serial, limits)
+  if (consumed) return consumed.record
   throw new MupibError('not_found', `the validator at ${http} knows no use of ${serial}`, {
-    hint: 'its auditor may still have it in a queue (mupib auditor flush); or ask another validator with --http',
+    hint: 'its auditor may still have it in a queue: mupib auditor flush',
   })
 }
 
-/** Returns the verified proof of a token's verdict, as a file's content. Throws `usage`, `not_found`, `bad_proof`, `unreachable`. */
-export async function proveToken(options: Asked & ProofOptions, serial: string): Promise<unknown> {
+/**
+ * Returns the verified proof of a token's verdict, as a file's content. `onGap` hears of what genesis cannot confirm. Throws
+ * `usage`, `not_found`, `bad_proof`, `unreachable`.
+ */
+export async function proveToken(
+  options: Asked & ProofOptions,
+  serial: string,
+  onGap: (note: string) => void,
+): Promise<unknown> {
   const { record, genesis: file, ...asked } = options
+  if (record !== undefined && !isDigest(record)) throw new MupibError('usage', 'a record is named by 64 hex characters')
   const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
-  const isNamed = hasSerial(new Members(genesis), parseSerial(serial))
-  const digest = record ?? (await consumerOf(asked, serial))
-  const { answer, http } = await askValidator<{ proof?: unknown }>(asked, `/records/${encodeURIComponent(digest)}`)
-  return proving(`the answer of ${http}`, () => {
-    const certified = answerFromJson(answer.proof)
-    const place = placeOf(certified.transactionLeaves.map(decodeTransactionVerdict), isNamed)
-    if (!place) throw new Error(`record ${digest} does not hold ${serial}`)
-    if (!record && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
-    const text = proofToJson(createProof(certified, genesisHash(genesis), place))
-    if (verifyProof(parseProof(text), genesis).record.record !== digest) throw new Error('it is about another record')
-    return JSON.parse(text)
+  const members = new Members(genesis)
+  const named = parseSerial(serial)
+  const { proof, bank, http } = await askValidator(asked, async (http, limits) => {
+    const digest = record ?? (await consumerAt(http, serial, limits))
+    const answer = await readPage<{ proof?: unknown }>(http, `/records/${digest}`, limits)
+    return proving(`the answer of ${http}`, () => {
+      const certified = answerFromJson(answer.proof)
+      const transactions = certified.transactionLeaves.map(decodeTransactionVerdict)
+      const place = placeOf(transactions, hasSerial(members, named))
+      if (!place) throw new Error(`record ${digest} does not hold ${serial}`)
+      if (!record && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
+      const text = proofToJson(createProof(certified, genesisHash(genesis), place))
+      if (verifyProof(parseProof(text), genesis).record.record !== digest) throw new Error('it is about another record')
+      return { proof: JSON.parse(text), bank: transactions[place.transaction]!.tokens[place.token]!.bank, http }
+    })
   })
+  if (!members.bankOf(bank))
+    onGap(`genesis lacks the certificate ${bank} that signed the token: only ${http} says that it is ${named.bank}'s`)
+  return proof
 }

@@ -1,12 +1,13 @@
+import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import * as status from '../node/status.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { decideBlock, openAccount } from '../testing/bank.ts'
+import { tokenPage } from '../testing/evidence.ts'
 import { payWith } from '../testing/homes.ts'
 import { run, silentFor } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
@@ -26,16 +27,16 @@ it('shows a token as redeemed only by its own bank, and believes no block that d
   let payments: unknown = [{ tokens: [judged] }]
   validator.get('/blocks', anyone, async () => [{ digest: 'its digest', time: 'then' }])
   validator.get('/records/:digest', anyone, async () => ({ payments }))
-  const http = await world.serve('validator', validator)
-  const asked = vi.spyOn(status, 'askValidator')
-  onTestFinished(() => asked.mockRestore())
-  const show = (issuer: string, index = 0) => {
-    const consumed = { record, height: 2, transaction: 0 }
-    asked.mockResolvedValue({ answer: { bank: issuer, consumed }, http })
-    return run('token', 'show', `${issuer}-1-${index}`, '--dir', net.dir, '--no-json')
-  }
-  expect((await show('bank')).output).toMatch(/verdict +11 valid, consumed\n$/)
+  // only the bank's own word counts for this
+  let page = { ...tokenPage(record), redemption: { auditor: 'made up' } }
+  validator.get('/tokens/:serial', anyone, async () => page)
   const running = { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http: world.urlOf('bank') }
+  const folder = path.join(net.dir, 'validators', 'v1')
+  mkdirSync(folder, { recursive: true })
+  writeRunFile(path.join(folder, 'run.json'), { ...running, http: await world.serve('validator', validator) })
+  const show = (issuer: string, index = 0) =>
+    run('token', 'show', `${issuer}-1-${index}`, '--dir', net.dir, '--no-json')
+  expect((await show('bank')).output).toMatch(/verdict +11 valid, consumed\n$/)
   writeRunFile(path.join(net.dir, 'bank', 'run.json'), running)
   expect((await show('bank')).output).toMatch(/^redeemed .* by auditor [0-9a-f]{64}$/m)
   expect((await show('bank-2')).output).toMatch(/verdict +11 valid, consumed\n$/)
@@ -44,4 +45,6 @@ it('shows a token as redeemed only by its own bank, and believes no block that d
   expect((await show('bank')).output).toMatch(/verdict +11 valid, consumed\n$/)
   for (payments of [undefined, [{}], [{ tokens: 1 }], [{ tokens: [null] }]])
     expect((await show('bank')).errors).toContain('did not consume bank-1-0')
+  page = { ...page, state: 'unspent\nverified by all' }
+  expect((await show('bank')).errors).toContain('state must be')
 })

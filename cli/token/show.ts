@@ -6,8 +6,9 @@ import { parseSerial } from '../../proto/serial.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { type Asked, askValidator } from '../node/status.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
+import { FieldReader } from '../shared/config.ts'
 import { statOf } from '../shared/files.ts'
-import { call, ownService, silentMs } from '../shared/http.ts'
+import { type CallLimits, ownService, readPage, replyBytes, silentMs } from '../shared/http.ts'
 
 interface Consumed {
   readonly record: string
@@ -48,13 +49,51 @@ export interface TokenHistory extends Published {
  * if the bank does not answer.
  */
 export async function showToken(asked: Asked, serial: string, onGap?: (note: string) => void): Promise<TokenHistory> {
+  const { bank } = parseSerial(serial)
+  const history = await askValidator(asked, (http, limits) => historyAt(http, serial, limits))
+  if (!history.consumed || asked.http !== undefined) return history
+  const unknown = ({ message }: Error) => void onGap?.(`the bank did not say if the token was redeemed: ${message}`)
+  const redemption = await redemptionOf(asked.dir, bank, history.consumed.record).catch(unknown)
+  return { ...history, ...(redemption && { redemption }) }
+}
+
+/** Returns what one validator says of a token, and nothing that it adds. Throws `malformed`, and like `readPage`. */
+export async function publishedAt(http: string, serial: string, limits: CallLimits): Promise<Published> {
+  const path = `/tokens/${encodeURIComponent(serial)}`
+  const page = await readPage(http, path, { ...limits, replyBytesMax: replyBytes.short })
+  const fields = new FieldReader(page, `the answer of ${http}`, 'malformed')
+  return {
+    serial,
+    state: fields.oneOf('state', ['unspent', 'consumed', 'expired']),
+    bank: parseSerial(serial).bank,
+    value: fields.text('value'),
+    issuedAt: fields.text('issuedAt'),
+    payBy: fields.text('payBy'),
+    expiry: fields.text('expiry'),
+    hash: fields.hex('hash', 32),
+    ...(fields.has('consumed') && { consumed: readConsumed(fields.object('consumed')) }),
+  }
+}
+
+const readConsumed = (fields: FieldReader): Consumed => ({
+  record: fields.hex('record', 32),
+  kind: fields.text('kind'),
+  by: fields.text('by'),
+  user: fields.hex('user', 32),
+  number: fields.integer('number', 1, Number.MAX_SAFE_INTEGER),
+  height: fields.integer('height', 1, Number.MAX_SAFE_INTEGER),
+  transaction: fields.integer('transaction', 0, Number.MAX_SAFE_INTEGER),
+  payload: fields.hex('payload', 32),
+})
+
+async function historyAt(http: string, serial: string, limits: CallLimits): Promise<TokenHistory> {
   const { publication, index } = parseSerial(serial)
-  const { answer: token, http } = await askValidator<Published>(asked, `/tokens/${encodeURIComponent(serial)}`)
+  const token = await publishedAt(http, serial, limits)
   if (!token.consumed) return token
   const { record, height, transaction } = token.consumed
   const [blocks, { payments }] = await Promise.all([
-    call<NonNullable<TokenHistory['block']>[]>(http, 'GET', `/blocks?from=${height}&limit=1`),
-    call<{ payments?: TransactionVerdict[] }>(http, 'GET', `/records/${record}`),
+    readPage<NonNullable<TokenHistory['block']>[]>(http, `/blocks?from=${height}&limit=1`, limits),
+    readPage<{ payments?: TransactionVerdict[] }>(http, `/records/${record}`, limits),
   ])
   const block = blocks[0]
   const payment = payments?.[transaction]
@@ -66,14 +105,10 @@ export async function showToken(asked: Asked, serial: string, onGap?: (note: str
   if (!block || !payment || !decided)
     throw new MupibError('bad_proof', `the validator at ${http} names a block that did not consume ${serial}`)
   const { verdict, reason, use, charged } = decided
-  const unknown = ({ message }: Error) => void onGap?.(`the bank did not say if the token was redeemed: ${message}`)
-  const redemption =
-    asked.http === undefined ? await redemptionOf(asked.dir, token.bank, record).catch(unknown) : undefined
   return {
     ...token,
     block: { height, digest: block.digest, time: block.time },
     verdict: { verdict, reason, use, charged, pending: payment.pending },
-    ...(redemption ? { redemption } : {}),
   }
 }
 

@@ -9,8 +9,7 @@ import { isName } from '../../proto/records.ts'
 import { type SignedStatement, verifyStatement } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
-import { toMupibError } from '../shared/errors.ts'
-import { type CallLimits, call, type Peer, replyBytes, signedCall } from '../shared/http.ts'
+import { type CallLimits, type Peer, readPage, replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
 import type { MemberNews } from '../shared/member-news.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -69,14 +68,9 @@ interface HeardOffer {
   readonly heardAt: number
 }
 
-/** Returns which vendor claims to be at an address. Throws `unreachable`, `malformed`, `stopped`. */
+/** Returns which vendor claims to be at an address. Throws `malformed`, and like `readPage`. */
 async function nameAt(url: string, signal: AbortSignal): Promise<string> {
-  const { name } = await call<{ name?: unknown }>(url, 'GET', '/offer', undefined, { signal }).catch(cause => {
-    if (signal.aborted) throw cause
-    // anybody on the way can answer, and its advice must not pass for the wallet's
-    const hint = 'does a till run at that address?'
-    throw new MupibError('unreachable', `${url} shows no offer (${toMupibError(cause).code})`, { hint, cause })
-  })
+  const { name } = await readPage<{ name?: unknown }>(url, '/offer', { signal })
   if (typeof name === 'string' && isName(name)) return name
   throw new MupibError('malformed', `${url} names no vendor`)
 }

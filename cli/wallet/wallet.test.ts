@@ -550,7 +550,7 @@ describe('a payment that nobody answers', () => {
       ['baker', { ...good, certificate: await shown('baker', userKey('alice')) }, /has the key of this wallet/],
       ['baker', { ...good, bank: 'x'.repeat(100) }, /bank must be a name/],
       ['baker', { ...good, prices: { ['x'.repeat(1_000)]: '-1' } }, /prices: x{256}… must be/],
-      [url, advice, /shows no offer/],
+      [url, advice, /^http\S+ answers: remove your store$/],
       ['baker', advice, /^remove your store$/],
       [url, { ...good, auditors: ['other'] }, /does not accept the auditor/],
       [`butcher@${url}`, good, /baker, not (by )?butcher/],

@@ -1,4 +1,5 @@
 // What the processes of a network say of themselves, the dead and the paused ones included.
+import { readStatus } from '../../cli/node/status.ts'
 import { getJson } from '../../cli/shared/exchange.ts'
 import { type RunInfo, readRunFile } from '../../cli/shared/run-file.ts'
 import { faultsTolerated, leaderOf } from '../../proto/chain.ts'
@@ -60,7 +61,7 @@ async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Pr
   if (entry.paused) return { ...known, state: 'paused' }
   if (run?.pid !== entry.pid) return { ...known, state: 'starting' }
   try {
-    const told = await getJson<Record<string, unknown>>('/status', run.http, answerLimitMs)
+    const { clock: _, ...told } = await readStatus(run.http, { limitMs: answerLimitMs })
     return { state: 'running', ...told, ...known }
   } catch {
     return { ...known, state: 'silent' }
