@@ -386,8 +386,11 @@ export class Outbox implements Sender {
 
 type OpenTransfer = readonly [number, Settlement]
 
-const payeeOf = ([, { transfer }]: OpenTransfer): string =>
-  `${toHex(transfer!.statement.payee)} at ${transfer!.statement.bank}`
+/** A cancellation pays nobody, so it must not wait for its vendor's account. */
+function payeeOf([, { transfer }]: OpenTransfer): string {
+  const { amount, payee, bank } = transfer!.statement
+  return `${amount > 0n ? toHex(payee) : 'nobody'} at ${bank}`
+}
 
 interface Answered {
   readonly number: number

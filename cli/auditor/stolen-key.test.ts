@@ -255,6 +255,10 @@ it.for([true, false])('remembers a cancellation without its store; the vendor ha
   // still queued at the revocation, so the new key puts it into a block
   const showing = { amount: 50_000n, hasAccount, steal: () => [] }
   const { world, auditor, vendor, digest, presented, received } = await afterShowing(showing)
+  // without an account, this transfer keeps the vendor's later ones waiting
+  const other = await world.user(1)
+  await world.buy(auditor, other, other.tokens, { vendor })
+  await auditor.flush()
   await auditor.frozen.rule(digest, 'cancel')
   await auditor.close()
 
@@ -263,7 +267,7 @@ it.for([true, false])('remembers a cancellation without its store; the vendor ha
   world.onClose(() => recovered.close())
   await recovered.intake.present(presented, vendor.certificate)
   await recovered.flush()
-  expect([received(), recovered.outbox.openTransfers()]).toEqual([0n, []])
+  expect([received(), recovered.outbox.openTransfers()]).toEqual([hasAccount ? 1n : 0n, []])
   const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(recovered))
   expect(checks.filter(({ check }) => check.startsWith('bank has'))).toMatchObject([{ holds: true }, { holds: true }])
 })
