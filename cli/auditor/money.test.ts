@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
@@ -162,6 +162,20 @@ describe('trust', () => {
     const bought = await world.buy(auditor, user, soon)
     expect(bought.said).toBe('approved')
     await eventually(() => expect(trustJson(auditor, user.key)).toMatchObject({ blocks: 1 }), 5_000)
+  })
+
+  it('and after a month whatever date they name', async () => {
+    const auditor = await open()
+    const user = await world.user(2)
+    const dates = { payBy: Date.now() + 1e14, expiry: Date.now() + 2e14 }
+    await world.buy(
+      auditor,
+      user,
+      user.tokens.map(token => ({ ...token, group: { ...token.group, ...dates } })),
+    )
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 31 * 86_400_000, shouldAdvanceTime: true })
+    onTestFinished(() => void vi.useRealTimers())
+    await eventually(() => expect(trustJson(auditor, user.key)).toMatchObject({ blocks: 1 }), 10_000)
   })
 })
 

@@ -20,7 +20,7 @@ import { type Debtor, mustWait } from './credit.ts'
 import { type BankExposure, noWorth } from './exposure.ts'
 import type { Findings } from './findings.ts'
 import { recoverBlock } from './recovery.ts'
-import { type Effect, type OpenPayment, step, type UserEvent } from './rules.ts'
+import { type Effect, type OpenPayment, type PaymentFacts, step, type UserEvent } from './rules.ts'
 import type { Settling } from './settling.ts'
 import type { LostBlock, TakenPayment } from './store.ts'
 import type { TrustBook } from './trust-book.ts'
@@ -38,6 +38,12 @@ export interface QueueParts {
   readonly authorizations: Authorizations
   readonly findings: Findings
 }
+
+/** Forged tokens may name any pay-by date, and are charged only once they are in a block. */
+const queuedMsMax = 30 * 86_400_000
+
+/** Returns when a queued payment goes into a block at the latest, in milliseconds since 1970. */
+const sendBy = ({ payBy, deadline }: PaymentFacts): number => Math.min(payBy, deadline + queuedMsMax)
 
 export class Queues {
   readonly #context: Context
@@ -356,15 +362,15 @@ export class Queues {
     return busy.length
   }
 
-  /** Plans to send a queue before its tokens can expire, at the earliest payBy in it. */
+  /** Plans to send a queue before its tokens can expire. */
   #planFlush({ state }: User): void {
     // a flush in progress will send them; if the ledger refused one, an operator has to repeat it
     if (state.isFlushing || state.refusal !== undefined) return
     for (const { facts } of state.queue) {
-      if (facts.payBy >= this.#flushAt) continue
-      this.#flushAt = facts.payBy
+      if (sendBy(facts) >= this.#flushAt) continue
+      this.#flushAt = sendBy(facts)
       clearTimeout(this.#timer)
-      this.#timer = setTimeout(() => this.#flushDue(), timerMsUntil(facts.payBy))
+      this.#timer = setTimeout(() => this.#flushDue(), timerMsUntil(this.#flushAt))
       this.#timer.unref()
     }
   }
@@ -375,7 +381,7 @@ export class Queues {
     for (const user of this.#users.values()) {
       const { queue, isFlushing, refusal } = user.state
       if (isFlushing || refusal !== undefined) continue
-      if (queue.some(({ facts }) => facts.payBy <= now)) this.#step(user, { type: 'flush', now })
+      if (queue.some(({ facts }) => sendBy(facts) <= now)) this.#step(user, { type: 'flush', now })
       else this.#planFlush(user)
     }
   }
