@@ -109,7 +109,9 @@ async function closed(
     const status = await channels.ask(channel).catch(error => {
       if (!['not_found', 'undecided'].includes(toMupibError(error).code)) throw error
       if (!hasLapsed(channels.terms(channel), channels.home.genesis)) throw notOpenYet(channel)
-      throw new MupibError('not_found', 'this channel was never opened', { hint: 'the bank gives back what it held' })
+      throw new MupibError('not_found', 'no opening of this channel is known, and it is too late for one', {
+        hint: 'the bank gives back what it held, unless mupib channel show finds it open later',
+      })
     })
     if (status.state === 'settled') return status
   }
@@ -127,6 +129,8 @@ async function claimOf(
 ): Promise<ChannelClaim | undefined> {
   const stored = channels.store.progress(channel)?.claim
   if (stored) return stored
+  // No vendor can object to an old copy that is offline, has a wrong clock or an expired certificate. Its claim would stay.
+  if (alone && (await channels.ask(channel)).state === 'settled') return undefined
   try {
     return await (alone ? closeWithoutVendor : closeWithVendor)(channels, channel, signal)
   } catch (error) {

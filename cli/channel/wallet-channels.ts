@@ -284,7 +284,8 @@ export class WalletChannels {
       if (status.state === 'settled') return status
       // older news are of other channels; the next may be in the same block
       height = Math.max(height, decodeHeader(this.store.certified(channel)!.answer.header).height - 1)
-      const told = await this.ledger.news(bank, height)
+      // if the bank is away, an auditor is asked now and then
+      const told = await this.ledger.news(bank, height).catch(() => ({ height, isIdle: true }))
       height = told.height
       if (told.isIdle) await backoff.pause(this.#ending)
     }

@@ -393,7 +393,7 @@ describe('a channel of a wallet', () => {
     const close = () => closeChannel(pair.whose, channel, { alone: true, wait: false })
     await expect(close()).rejects.toMatchObject(notOpen)
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 3_600_000, shouldAdvanceTime: true })
-    await expect(close()).rejects.toThrow('never opened')
+    await expect(close()).rejects.toThrow('too late for one')
     vi.useRealTimers()
     const other = await pair.open()
     expect(await closeChannel(pair.whose, undefined, { alone: false, wait: false })).toMatchObject({ channel: other })
@@ -729,6 +729,29 @@ describe('a channel of a wallet', () => {
     for (let run = 0; run < 2; run++) expect((await pair.pay(1)).ended).toContain('old copy')
     const closing = closeChannel(pair.whose, channel, { alone: false, wait: false })
     await expect(closing).rejects.toMatchObject({ hint: expect.stringContaining('old copy') })
+  })
+
+  it('is not closed alone by a wallet that nobody hears, since the vendor could not object', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100, { expiresInMs: 8.7e15 })
+    const close = () => closeChannel(pair.whose, channel, { alone: true, wait: false })
+    const now = openWalletHome(pair.dir).certificate.facts.notAfter + 1
+    vi.useFakeTimers({ toFake: ['Date'], now, shouldAdvanceTime: true })
+    await expect(close()).rejects.toThrow(/expired|certificate/)
+    vi.useRealTimers()
+    for (const name of ['bank', 'kiosk']) pair.world.address(name, 'http://127.0.0.1:1')
+    await expect(close()).rejects.toMatchObject({ code: 'unreachable' })
+    const own = await WalletChannels.open(openWalletHome(pair.dir), new AbortController().signal)
+    onTestFinished(() => own.close())
+    expect(own.store.progress(channel)?.claim).toBeUndefined()
+  })
+
+  it('is closed alone and waited for while its bank is away', async () => {
+    const pair = await Pair.start()
+    await pair.world.auditor(100)
+    const channel = await pair.open(100)
+    pair.world.address('bank', 'http://127.0.0.1:1')
+    expect(await closeChannel(pair.whose, channel, { alone: true, wait: true })).toMatchObject({ state: 'settled' })
   })
 
   it('is contested although its client has another that ends after the last date', async () => {
