@@ -174,6 +174,12 @@ it.for([
   const [publication] = await world.bank.publications()
   vi.useFakeTimers({ toFake: ['Date'], now: publication![date] + 1, shouldAdvanceTime: true })
   onTestFinished(() => void vi.useRealTimers())
+  const recover = async () => JSON.parse((await run('user', 'recover', '--dir', wallet.home.dir)).output)
+  // an old copy would give back what it has spent
+  const auditor = world.urlOf('auditor')
+  world.address('auditor', 'http://127.0.0.1:1')
+  expect(await recover()).toMatchObject({ entries: [{ state: 'received' }], problem: { code: 'unreachable' } })
+  world.address('auditor', auditor)
   const recovered = await run('user', 'recover', '--dir', wallet.home.dir)
   expect([recovered.exitCode, world.moneyOf(wallet)]).toEqual([exitCode, money])
 })

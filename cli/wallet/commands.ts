@@ -202,7 +202,11 @@ function addReturn(user: Command): void {
 }
 
 function addRecover(user: Command): void {
-  chosen(user.command('recover').description('find out what became of everything that is open; free what may be freed'))
+  chosen(
+    user
+      .command('recover')
+      .description('finish everything that is open, free what may be freed, and return tokens that are too old to pay'),
+  )
     .examples('mupib user recover --user alice')
     .does((output, options: UserOptions) =>
       withWallet(output, options, async wallet => {

@@ -151,7 +151,7 @@ export class Wallet {
   /**
    * Continues everything that is open: orders, payments, returns, tokens of a restored wallet. Returns how far each
    * came, and why restored tokens are still unchecked. Only an auditor's signed answer frees tokens.
-   * @param mayBeOld also ask bank and auditor for what the store lacks
+   * @param mayBeOld also ask bank and auditor for what the store lacks, and then give back what is too old to pay
    */
   async recover(
     mayBeOld = this.restoration !== undefined,
@@ -167,20 +167,16 @@ export class Wallet {
     )
     outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
     const old = mayBeOld ? await this.#checkStore().then(() => undefined, toMupibError) : undefined
-    outcomes.push(...(await this.#returnLate(outcomes)))
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
+    // only from a store that is known to be current, or some might be spent already
+    if (mayBeOld && !unasked && !old) outcomes.push(...(await this.#returnLate()))
     return { outcomes, problem: problem ?? unasked ?? old }
   }
 
-  /** Gives back tokens that have arrived too old to pay. They may be about to expire, and look like a success. */
-  async #returnLate(outcomes: readonly Outcome[]): Promise<readonly Outcome[]> {
-    const arrived = outcomes.map(({ entry }) => entry.kind === 'withdrawal' && entry.publication)
-    const late = () =>
-      this.book.tokensIn('free').filter(({ group }) => arrived.includes(group.publication) && group.payBy <= Date.now())
-    if (late().length === 0) return []
-    // if the store turns out to be old, the tokens become unchecked instead
-    await this.#checkStore().catch(() => {})
-    return this.#finishReturns(await beginReturns(this.home, this.book, undefined, late()))
+  /** Gives back tokens that are too old to pay. Those that have only just arrived or become free may be about to expire. */
+  async #returnLate(): Promise<readonly Outcome[]> {
+    const late = this.book.tokensIn('free').filter(({ group }) => group.payBy <= Date.now())
+    return this.#finishReturns(await beginReturns(this.home, this.book, undefined, late))
   }
 
   #recoverEntry(entry: Entry): Promise<Outcome> {
