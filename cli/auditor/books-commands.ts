@@ -50,8 +50,8 @@ function reconciledText({ checks, unchecked, inFlight }: Reconciled): string {
     ],
   )
   const faults = checks.flatMap(check => check.faults.map(fault => `${check.check}: ${fault}`))
-  const { undecided, transfers, redemptions, sales } = inFlight
-  const flight = `in flight: ${undecided.count} undecided payments of ${undecided.amount}, ${transfers.count} transfers of ${transfers.amount}, ${redemptions.count} redemptions of ${redemptions.amount}, ${sales} sales`
+  const { undecided, transfers, redemptions, sales, tills } = inFlight
+  const flight = `in flight: ${undecided.count} undecided payments of ${undecided.amount}, ${transfers.count} transfers of ${transfers.amount}, ${redemptions.count} redemptions of ${redemptions.amount}, ${sales} sales at the ${tills.length} tills that are here`
   return [rows, ...faults, flight].join('\n')
 }
 

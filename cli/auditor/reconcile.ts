@@ -13,6 +13,8 @@ export interface Reconciled {
     readonly transfers: { readonly count: number; readonly amount: string }
     readonly redemptions: { readonly count: number; readonly amount: string }
     readonly sales: number
+    /** Names of the vendors whose sales were read. */
+    readonly tills: readonly string[]
   }
   /** What could not be checked, and why. */
   readonly unchecked: OthersBooks['unchecked']
@@ -143,6 +145,7 @@ function compareAll(audit: Audit, { banks, vendors, unchecked }: OthersBooks, ne
       transfers: counted(openTransfers),
       redemptions: counted(openRedemptions),
       sales,
+      tills: [...vendors.keys()],
     },
     unchecked,
     holds: unchecked.length === 0 && checks.every(({ holds }) => holds),
