@@ -182,21 +182,27 @@ function addReturn(user: Command): void {
       '--unchecked',
       'those that the auditor does not clear after a restore; any that you did spend count as spent twice',
     )
+    .option('--anyway', 'also if the auditor does not confirm that this wallet is no old copy')
     .examples('mupib user return --count 10 --user alice', 'mupib user return --all --user alice')
-    .does((output, options: UserOptions & { count?: number; all?: boolean; unchecked?: boolean }) =>
+    .does((output, options: UserOptions & { count?: number; all?: boolean; unchecked?: boolean; anyway?: boolean }) =>
       withWallet(output, options, async wallet => {
         if ([options.count, options.all, options.unchecked].filter(Boolean).length !== 1) {
           const { MupibError } = await import('../../proto/errors.ts')
           throw new MupibError('usage', 'how many? give one of --count N, --all and --unchecked')
         }
         await wallet.reachBank()
-        const outcomes = await (options.unchecked ? wallet.returnUnchecked() : wallet.returnTokens(options.count))
+        const outcomes = await (options.unchecked
+          ? wallet.returnUnchecked()
+          : wallet.returnTokens(options.count, options.anyway))
         const rows = await Promise.all(outcomes.map(outcomeJson))
-        output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free'))
+        // whoever empties a wallet before its key is revoked must not take this for done
+        const left = options.all ? wallet.book.tokensIn('pledged').length + wallet.book.tokensIn('unchecked').length : 0
+        const note = left > 0 ? `\n${left} tokens are left, in open payments or unchecked: mupib user recover` : ''
+        output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free') + note)
         const problem = outcomes.find(outcome => outcome.problem)?.problem
         const { isShortReturn } = await entriesModule()
         if (problem) process.exitCode = exitCodeOf(problem)
-        else if (outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
+        else if (left > 0 || outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
       }),
     )
 }

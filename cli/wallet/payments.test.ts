@@ -339,7 +339,7 @@ describe('a wallet whose folder is an old copy', () => {
   it('hears its bank although its auditor is away', async () => {
     const old = await oldCopy(wallet => {
       worlds[0]!.address('auditor', 'http://127.0.0.1:9')
-      return wallet.returnTokens(3)
+      return wallet.returnTokens(3, true)
     })
     await expect(old.returnTokens()).rejects.toMatchObject({ code: 'store_behind' })
   })

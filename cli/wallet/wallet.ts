@@ -210,14 +210,21 @@ export class Wallet {
 
   /**
    * Returns free tokens to the bank: `count` of them, earliest pay-by date first; all by default. Throws
-   * `insufficient_tokens`, and `store_behind` if the wallet's store is an old copy.
+   * `insufficient_tokens`, `store_behind` if the wallet's store is an old copy, and what asking the auditor about that throws.
+   * @param isAnyway go on without the auditor's answer: it must not be able to hold back its users' money
    */
-  async returnTokens(count?: number): Promise<readonly Outcome<ReturnEntry>[]> {
+  async returnTokens(count?: number, isAnyway = false): Promise<readonly Outcome<ReturnEntry>[]> {
     checkUnexpired(this.home)
     const before = this.restoration?.restoredAt
     await this.#checkStore().catch(error => {
-      // Only the wallet's own finding counts: an auditor must not hold back its users' money, by silence or by an error.
+      // only the wallet's own finding counts
       if (this.restoration?.restoredAt !== before) throw error
+      if (isAnyway) return
+      const { code, message } = toMupibError(error)
+      throw new MupibError(code, `the auditor does not confirm that this wallet is no old copy: ${message}`, {
+        hint: 'if you are sure, add --anyway; tokens that you did spend count as spent twice',
+        cause: error,
+      })
     })
     const unchecked = this.book.tokensIn('unchecked').length
     // whoever empties a wallet before its key is revoked must not take this for done
@@ -294,17 +301,21 @@ export class Wallet {
   }
 
   /**
-   * Throws `unreachable` or `timeout` if the bank does not answer at all. An order or a return cannot be taken back, and
-   * would tie up money for as long as the bank is away.
+   * Throws if the bank is away or refuses this wallet, as it does for a wrong clock. An order or a return cannot be taken
+   * back, and would tie up money meanwhile.
    */
   async reachBank(): Promise<void> {
+    checkUnexpired(this.home)
     await this.account().catch(async error => {
-      const { code, message } = toMupibError(error)
-      if (code !== 'unreachable' && code !== 'timeout') return
       await this.#news.refresh()
       // what needs no answer of a removed bank goes on
       if (this.home.members.hasEnded('bank', this.home.own.bank)) return
-      throw new MupibError(code, message, { hint: 'nothing was begun; repeat it when the bank is back', cause: error })
+      const { code, message, hint, fields } = toMupibError(error)
+      throw new MupibError(code, message, {
+        ...fields,
+        hint: `nothing was begun${hint ? `; ${hint}` : ''}`,
+        cause: error,
+      })
     })
   }
 

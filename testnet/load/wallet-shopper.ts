@@ -161,7 +161,7 @@ export class WalletShopper extends Shopper {
   async giveBack(): Promise<void> {
     if (this.wallet.book.openEntries.filter(({ kind }) => kind === 'return').length >= openReturnsMax) return
     try {
-      const [begun] = await this.#withWallet(wallet => wallet.returnTokens(1))
+      const [begun] = await this.#withWallet(wallet => wallet.returnTokens(1, true))
       await this.settle(({ number }) => number === begun!.entry.number)
     } catch (error) {
       // it has no token left
