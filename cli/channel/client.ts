@@ -107,8 +107,6 @@ export interface ChannelClientOptions {
   readonly keep?: (units: readonly Unit[]) => Promise<void>
   /** The vendor broke a rule or refuses something. */
   readonly onFault?: (reason: string) => void
-  /** The vendor has said what it holds, and the store lacks none of it. */
-  readonly onCurrent?: () => void
   /** The stream to the vendor broke; it reconnects by itself. */
   readonly onDown?: () => void
   /** Decides what to do; by default the rules of an honest client. */
@@ -276,6 +274,12 @@ export class ChannelClient {
     })
   }
 
+  /** Takes note of what the vendor has shown outside the stream, if that is more than the store knows of (CC3). */
+  async hear({ index, word }: Pick<Payment, 'index' | 'word'>): Promise<void> {
+    if (index > this.made)
+      await this.#turns.push({ event: { type: 'received', message: { type: 'held', index, word } } })
+  }
+
   /** Ends the channel without the vendor. Throws `refused` after expiry. */
   closeAlone(): Promise<ChannelClaim> {
     if (this.#claim) return Promise.resolve(this.#claim)
@@ -335,7 +339,6 @@ export class ChannelClient {
         this.#unheard -= 1
       }
       const step = (this.#options.step ?? stepClient)(this.#context, this.#state, event)
-      if (step.state.isCurrent && !this.#state.isCurrent) this.#options.onCurrent?.()
       this.#state = step.state
       effects.push(...step.effects.filter(({ type }) => !wanted || type !== 'refuse'))
       if (!wanted) continue

@@ -251,11 +251,11 @@ function addShow(channel: Command): void {
       }
       const whose = { dir: output.dir, user: options.user }
       if (given === undefined) {
-        const shown = await showChannels(whose)
+        const shown = await showChannels(whose, output.progress)
         output.result(shown.map(shownJson), () => channelsTable(shown))
         return
       }
-      const { reputations, ...shown } = await showChannel(whose, given)
+      const { reputations, ...shown } = await showChannel(whose, given, output.progress)
       const both = reputations && `client ${reputations.client.reputation}, vendor ${reputations.vendor.reputation}`
       output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () => channelText(shown, both))
     })

@@ -8,7 +8,7 @@ import { ChannelClient, type ChannelClientOptions } from './client.ts'
 import type { WalletChannels } from './wallet-channels.ts'
 
 export interface ConnectionOptions
-  extends Pick<ChannelClientOptions, 'ahead' | 'step' | 'keep' | 'onUnit' | 'onFault' | 'onCurrent'> {
+  extends Pick<ChannelClientOptions, 'ahead' | 'step' | 'keep' | 'onUnit' | 'onFault'> {
   readonly onClaim?: ChannelClientOptions['onClaim']
   /** The vendor says that the channel is settled, so stop looking for the vendor. */
   readonly onSettled?: (error: unknown) => void

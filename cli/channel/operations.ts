@@ -96,6 +96,8 @@ export function closeChannel(whose: Whose, given: string | undefined, options: C
   })
 }
 
+const isUnopened = (error: unknown): boolean => ['not_found', 'undecided'].includes(toMupibError(error).code)
+
 async function closed(
   channels: WalletChannels,
   channel: Digest,
@@ -107,7 +109,7 @@ async function closed(
   // after a claim, a draft could still be opened but never be paid from
   if (!before) {
     const status = await channels.ask(channel).catch(error => {
-      if (!['not_found', 'undecided'].includes(toMupibError(error).code)) throw error
+      if (!isUnopened(error)) throw error
       if (!hasLapsed(channels.terms(channel), channels.home.genesis)) throw notOpenYet(channel)
       throw new MupibError('not_found', 'no opening of this channel is known, and it is too late for one', {
         hint: 'the bank gives back what it held, unless mupib channel show finds it open later',
@@ -129,8 +131,6 @@ async function claimOf(
 ): Promise<ChannelClaim | undefined> {
   const stored = channels.store.progress(channel)?.claim
   if (stored) return stored
-  // No vendor can object to an old copy that is offline, has a wrong clock or an expired certificate. Its claim would stay.
-  if (alone && (await channels.ask(channel)).state === 'settled') return undefined
   try {
     return await (alone ? closeWithoutVendor : closeWithVendor)(channels, channel, signal)
   } catch (error) {
@@ -141,15 +141,29 @@ async function claimOf(
   }
 }
 
-/** Returns all channels of a wallet. */
-export async function showChannels(whose: Whose): Promise<ClientChannelShown[]> {
-  return withChannels(whose, async channels => {
-    const update = async (): Promise<void> => {
-      for (const channel of await channels.store.channels())
-        if (channels.store.certified(channel)?.status.state !== 'settled') await channels.ask(channel).catch(() => {})
+/** Asks for the status of channels for a few seconds. Tells `onGap` if what is known of one may be old. */
+async function update(
+  channels: WalletChannels,
+  which: readonly Digest[],
+  onGap: (note: string) => void,
+): Promise<void> {
+  const open = which.filter(channel => channels.store.certified(channel)?.status.state !== 'settled')
+  let unasked = open.length
+  const askAll = async (): Promise<void> => {
+    for (const channel of open) {
+      const failure = await channels.ask(channel).then(() => undefined, toMupibError)
+      // these are answers, about a draft
+      if (!failure || isUnopened(failure)) unasked -= 1
     }
-    // works without the bank, because this only looks at what is here
-    await atMost(silentMs, update())
+  }
+  await atMost(silentMs, askAll())
+  if (unasked > 0) onGap(`no bank or auditor has answered for ${unasked} of the channels, whose state may have changed`)
+}
+
+/** Returns all channels of a wallet. */
+export async function showChannels(whose: Whose, onGap = (_: string): void => {}): Promise<ClientChannelShown[]> {
+  return withChannels(whose, async channels => {
+    await update(channels, await channels.store.channels(), onGap)
     return channels.list()
   })
 }
@@ -158,16 +172,16 @@ export async function showChannels(whose: Whose): Promise<ClientChannelShown[]> 
 export async function showChannel(
   whose: Whose,
   given: string,
+  onGap = (_: string): void => {},
 ): Promise<
   ClientChannelShown & { readonly reputations?: { readonly client: Reputation; readonly vendor: Reputation } }
 > {
   return withChannels(whose, async channels => {
     const channel = await channels.named(given)
-    const asked = channels.ask(channel).catch(() => {})
-    const reputations = await atMost(
-      silentMs,
-      asked.then(() => channels.reputations(channel)),
-    ).catch(() => undefined)
+    const [reputations] = await Promise.all([
+      atMost(silentMs, channels.reputations(channel)).catch(() => undefined),
+      update(channels, [channel], onGap),
+    ])
     return { ...(await channels.shown(channel)), ...(reputations ? { reputations } : {}) }
   })
 }

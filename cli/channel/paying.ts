@@ -13,6 +13,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
+import { silentMs } from '../shared/http.ts'
 import { aborted, unlessAborted } from '../shared/interrupt.ts'
 import { percentile, rounded } from '../shared/statistics.ts'
 import { atMost } from '../shared/timers.ts'
@@ -61,9 +62,6 @@ const lastUnitsMs = 5_000
 
 /** How long a vendor may take to agree to a close, or to serve the next unit before that, in milliseconds. */
 const agreementMs = 15_000
-
-/** How long a client that closes alone waits for each of the vendor's answers, in milliseconds. */
-const objectionMs = 2_000
 
 /**
  * Pays as the options say, until the channel is exhausted or the signal aborts. Throws `not_found`, `undecided`,
@@ -155,31 +153,27 @@ export async function closeWithVendor(
 
 /**
  * Ends a channel without its vendor's consent. A close from an old copy of the store would count as cheating, so the
- * vendor first gets a moment to show what it holds (CC3). Throws `refused` for such a copy, and after expiry.
+ * vendor first gets a moment to show what it holds (CC3). Throws `refused` for such a copy and after expiry,
+ * and what asking bank and auditors throws.
  */
 export async function closeWithoutVendor(
   channels: WalletChannels,
   channel: Digest,
   signal: AbortSignal,
 ): Promise<ChannelClaim> {
-  const there = await atMost(
-    objectionMs,
-    channels.listening(channel).catch(() => {}),
-  )
-  if (there) {
-    const { promise: heard, resolve: hear } = withResolvers()
-    const connection = await ChannelConnection.open(channels, channel, there.multiaddrs, {
-      onCurrent: hear,
-      onFault: () => hear(),
-    })
-    await atMost(objectionMs, heard)
-    await connection.stop()
-  }
-  // a vendor that was cut off has had no chance to object
-  signal.throwIfAborted()
   const { store, home } = channels
   const client = await ChannelClient.load({ store, channel, key: home.key, now: Date.now, onClaim: () => {} })
-  return client.closeAlone().finally(() => client.stop())
+  try {
+    // no vendor can object to a wallet that is offline, or has a wrong clock or an expired certificate
+    await channels.ask(channel)
+    const there = await atMost(silentMs, channels.listening(channel)).catch(() => undefined)
+    // nor if it was cut off
+    signal.throwIfAborted()
+    if (there?.held) await client.hear(there.held)
+    return await client.closeAlone()
+  } finally {
+    await client.stop()
+  }
 }
 
 class Run {

@@ -504,7 +504,7 @@ describe('a channel over streams', () => {
     await world.client.close()
     world.state = 'settled'
     await world.vendor.ledger(world.channel, { state: 'settled', index: 5 })
-    const settled = { phase: 'closed', held: 5, served: 5, checked: 5 }
+    const settled = { phase: 'closed', held: 5, word: expect.any(String), served: 5, checked: 5 }
     expect(await world.vendor.progress(world.channel)).toEqual(settled)
     await world.crashVendor()
     await world.startVendor()

@@ -2,7 +2,7 @@
 // store that keeps every payment.
 import { type Host, publicKeyFromPeerId } from '../../node/p2p/host.ts'
 import { createSessionServer, type Session as Link, type SessionServer } from '../../node/p2p/sessions.ts'
-import { bytesEqual } from '../../proto/bytes.ts'
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import type { Misconduct } from '../../proto/channel/misconduct.ts'
 import type { Payment } from '../../proto/channel/payment.ts'
@@ -270,6 +270,8 @@ class VendorChannel {
 export interface VendorProgress {
   readonly phase: VendorState['phase']
   readonly held: number
+  /** The chain's word at that index, in hex. It proves the index to a client whose store is an old copy (CC3). */
+  readonly word: string | undefined
   readonly served: number
   readonly checked: number
 }
@@ -317,7 +319,8 @@ export class ChannelVendor {
     const { store } = this.#options
     if (!store.channel(channel)) return undefined
     const state = (await this.#channels.get(channel))?.state ?? (await storedState(store, channel))
-    return { phase: state.phase, held: heldIndex(state), served: state.served, checked: state.checked }
+    const { phase, last, served, checked } = state
+    return { phase, held: heldIndex(state), word: last && toHex(last.word), served, checked }
   }
 
   /**

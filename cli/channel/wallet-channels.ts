@@ -18,6 +18,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { type ChannelStatus, channelStage } from '../../proto/verdict.ts'
 import { isOutcomeUnknown, toMupibError } from '../shared/errors.ts'
 import { MemberNews } from '../shared/member-news.ts'
+import { isDigest } from '../shared/payment.ts'
 import { Counterparties, type OfferedChannels } from '../wallet/counterparties.ts'
 import type { WalletHome } from '../wallet/wallet.ts'
 import { draftChannel, type VendorPlace, vendorPlace } from './client.ts'
@@ -61,6 +62,8 @@ export interface Listening {
   readonly chunkBytes: number | undefined
   /** The vendor says that it takes no more payments. The ledger may not know that. */
   readonly hasEnded: boolean
+  /** The last payment that the vendor claims to hold. */
+  readonly held: { readonly index: number; readonly word: Uint8Array } | undefined
   /** Of the vendor that says so. */
   readonly certificate: Digest | undefined
 }
@@ -227,7 +230,9 @@ export class WalletChannels {
     const isSize = Number.isInteger(chunkBytes) && chunkBytes >= 1 && chunkBytes <= channelLimits.contentBytes
     const hasEnded = there.here?.phase === 'closed' || there.here?.phase === 'stopped'
     const certificate = this.#parties.certificateOf(place)?.facts.fingerprint
-    return { multiaddrs, chunkBytes: isSize ? chunkBytes : undefined, hasEnded, certificate }
+    const [index, word] = [Number(there.here?.held), String(there.here?.word)]
+    const held = Number.isSafeInteger(index) && isDigest(word) ? { index, word: bytesOfHex(word) } : undefined
+    return { multiaddrs, chunkBytes: isSize ? chunkBytes : undefined, hasEnded, certificate, held }
   }
 
   #atVendor<T>(
@@ -343,7 +348,7 @@ interface VendorSays {
   readonly state?: unknown
   readonly multiaddrs?: unknown
   readonly chunkBytes?: unknown
-  readonly here?: { readonly phase?: unknown } | null
+  readonly here?: { readonly phase?: unknown; readonly held?: unknown; readonly word?: unknown } | null
 }
 
 /**

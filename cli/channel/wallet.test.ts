@@ -665,19 +665,18 @@ describe('a channel of a wallet', () => {
     expect(Math.min(...pauses)).toBeGreaterThan(90)
   })
 
-  it('is ended by the client alone without waiting for a vendor that answers once and then stalls', async () => {
+  it('is ended by the client alone without waiting for a vendor that stalls', async () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)
     await pair.pay(8)
     const vendor = pair.till.channels!
-    // without an address, the client asks again
-    const nowhere = { ...(await vendor.show(channel)), multiaddrs: [] }
-    const stalled = new Promise<typeof nowhere>(resolve => pair.world.onClose(async () => resolve(nowhere)))
-    const show = vi.spyOn(vendor, 'show').mockResolvedValueOnce(nowhere).mockReturnValue(stalled)
+    const shown = await vendor.show(channel)
+    const stalled = new Promise<typeof shown>(resolve => pair.world.onClose(async () => resolve(shown)))
+    const show = vi.spyOn(vendor, 'show').mockReturnValue(stalled)
     const closing = closeChannel(pair.whose, channel, { alone: true, wait: false })
     // a call to a vendor is given up only after 45 seconds
     expect(await timers.atMost(20_000, closing)).toMatchObject({ state: 'closing', index: 8 })
-    expect(show).toHaveBeenCalledTimes(2)
+    expect(show).toHaveBeenCalledOnce()
   })
 
   it('is not ended alone by an old copy of the wallet, which would count as cheating', async () => {
@@ -714,8 +713,10 @@ describe('a channel of a wallet', () => {
     const pair = await Pair.start()
     const channel = await pair.open()
     pair.world.address('bank', await silentFor(5_000))
-    expect(await showChannels(pair.whose)).toMatchObject([{ channel, state: 'open' }])
-    expect(await showChannel(pair.whose, channel)).toMatchObject({ state: 'open' })
+    const onGap = vi.fn()
+    expect(await showChannels(pair.whose, onGap)).toMatchObject([{ channel, state: 'open' }])
+    expect(await showChannel(pair.whose, channel, onGap)).toMatchObject({ state: 'open' })
+    expect(onGap).toHaveBeenCalledTimes(2)
   })
 
   it('tells an old copy of the wallet what it is, whatever that tries', async () => {
@@ -725,7 +726,11 @@ describe('a channel of a wallet', () => {
     await pair.pay(1)
     fs.rmSync(pair.dir, { recursive: true })
     fs.renameSync(`${pair.dir}.old`, pair.dir)
-    // the vendor shows it, and then the store knows
+    // the vendor shows it, also if no stream comes about, and then the store knows
+    vi.spyOn(ChannelClient.prototype, 'connect').mockReturnValue()
+    const alone = closeChannel(pair.whose, channel, { alone: true, wait: false })
+    await expect(alone).rejects.toMatchObject({ hint: expect.stringContaining('old copy') })
+    vi.restoreAllMocks()
     for (let run = 0; run < 2; run++) expect((await pair.pay(1)).ended).toContain('old copy')
     const closing = closeChannel(pair.whose, channel, { alone: false, wait: false })
     await expect(closing).rejects.toMatchObject({ hint: expect.stringContaining('old copy') })
