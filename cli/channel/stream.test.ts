@@ -13,6 +13,7 @@ import { sha256, zeroDigest } from '../../proto/hash.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { lockSuite, openChain } from '../../proto/locks/suites.ts'
 import type { ChannelState } from '../../proto/verdict.ts'
+import { aborted } from '../shared/interrupt.ts'
 import { ChannelClient, channelProtocol, draftChannel } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { channelLimits } from './limits.ts'
@@ -273,6 +274,21 @@ describe('a channel over streams', () => {
     await eventually(() => expect(resting.mock.calls.length).toBe(2))
     await world.vendor.stop()
     expect(world.served).toEqual([1, 2])
+  })
+
+  it('contests a close while a payment waits behind other channels, and does not check that one', async () => {
+    const pace = new Pace()
+    const world = await ready({ pace })
+    await world.pay(2)
+    // as if a full till had minutes of locks to check
+    const waiting = vi
+      .spyOn(pace, 'next')
+      .mockImplementation(signal => (signal ? aborted(signal) : new Promise(() => {})))
+    const refused = expect(world.pay(1)).rejects.toThrow('closed')
+    await eventually(() => expect(waiting).toHaveBeenCalled())
+    await world.vendor.ledger(world.channel, { state: 'closing', index: 0 })
+    expect([world.claims.vendor, world.served]).toMatchObject([[{ index: 2 }], [1, 2]])
+    await refused
   })
 
   it('takes one answer to its hello, since a false one is slow to check', async () => {

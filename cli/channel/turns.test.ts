@@ -40,6 +40,13 @@ it('a client rests while somebody else is served too, or after a long piece of w
   ending.abort()
 })
 
+it('whoever is woken does not wait for those before it', async () => {
+  const [pace, waking] = [new Pace(), new AbortController()]
+  const turns = [pace.next().then(() => 'before'), pace.next(waking.signal).then(() => 'woken')]
+  waking.abort()
+  expect(await Promise.race(turns)).toBe('woken')
+})
+
 it('everything else has its turn between two pieces of work', async () => {
   const pace = new Pace()
   const done: string[] = []

@@ -36,9 +36,19 @@ export class Pace {
     if (waitMs > 0) await pause(waitMs, undefined, { signal }).catch(() => {})
   }
 
-  next(): Promise<void> {
+  /** Waits until all that came before have had their turn, which can take minutes, or for the signal. */
+  next(signal?: AbortSignal): Promise<void> {
     this.#last = this.#last.then(() => new Promise(resolve => setImmediate(resolve)))
-    return this.#last
+    // not `unlessAborted`, which costs too much for every payment
+    return new Promise(resolve => {
+      const go = (): void => {
+        signal?.removeEventListener('abort', go)
+        resolve()
+      }
+      signal?.addEventListener('abort', go)
+      if (signal?.aborted) go()
+      void this.#last.then(go)
+    })
   }
 }
 

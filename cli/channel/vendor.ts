@@ -81,8 +81,10 @@ class VendorChannel {
   /** Payments of this turn, and those whose locks are waiting. */
   readonly #recent = new Map<number, Payment>()
   readonly #pace: Pace
-  /** Cuts a rest short. */
+  /** Cuts the wait for a turn short. */
   #waking = new AbortController()
+  /** What has ended the channel. It comes before a turn that was waiting, so that no lock of that delays the claim. */
+  readonly #ending: Input[] = []
   #state: VendorState
   #link: Link | undefined
   #lockTimer: NodeJS.Timeout | undefined
@@ -101,10 +103,11 @@ class VendorChannel {
       try {
         const link = inputs[0]?.link
         if (link) {
-          await pace.rest(link.peerId, this.#waking.signal)
-          await pace.next()
+          const { signal } = this.#waking
+          await pace.rest(link.peerId, signal)
+          await pace.next(signal)
         }
-        await this.#turn(inputs)
+        await this.#turn([...new Set([...this.#ending.splice(0), ...inputs])])
       } catch (error) {
         options.onFailure?.(error)
         throw error
@@ -139,9 +142,11 @@ class VendorChannel {
   }
 
   push(input: Input): Promise<void> {
-    const { type } = input.message
-    const isUrgent = type === 'ledger' || type === 'end'
+    const { message } = input
+    const isUrgent = message.type === 'ledger' || message.type === 'end'
     if (isUrgent) {
+      // handling it twice changes nothing
+      if (message.type === 'end' || message.state !== 'open') this.#ending.push(input)
       this.#waking.abort()
       this.#waking = new AbortController()
     }
