@@ -291,6 +291,17 @@ describe('a channel over streams', () => {
     await refused
   })
 
+  it('takes no turn for a stream that goes on after the settlement', async () => {
+    const pace = new Pace()
+    const world = await ready({ pace })
+    await world.pay(1)
+    await world.vendor.ledger(world.channel, { state: 'settled', index: 1 })
+    world.state = 'settled'
+    const next = vi.spyOn(pace, 'next')
+    await expect(world.pay(1)).rejects.toThrow('closed')
+    expect(next).not.toHaveBeenCalled()
+  })
+
   it('takes one answer to its hello, since a false one is slow to check', async () => {
     const step: typeof stepVendor = (context, state, event) => {
       const { state: next, effects } = stepVendor(context, state, event)

@@ -142,7 +142,9 @@ class VendorChannel {
   }
 
   push(input: Input): Promise<void> {
-    const { message } = input
+    const { link, message } = input
+    // once the channel has stopped, nothing would pace its client
+    if (link && this.#waking.signal.aborted) return link.close()
     const isUrgent = message.type === 'ledger' || message.type === 'end'
     if (isUrgent) {
       // handling it twice changes nothing
