@@ -184,6 +184,16 @@ it.for([
   expect([recovered.exitCode, world.moneyOf(wallet)]).toEqual([exitCode, money])
 })
 
+it('return --all does not end well while an order is open', async () => {
+  world = await PartyWorld.start()
+  await world.scriptedAuditor()
+  const wallet = await world.wallet('alice', 3)
+  vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new MupibError('stopped', 'the bank stops'))
+  await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
+  await wallet.close()
+  expect((await run('user', 'return', '--all', '--dir', wallet.home.dir)).exitCode).toBe(1)
+})
+
 it('pay and return say how it went, also by their exit codes', async () => {
   world = await PartyWorld.start()
   const auditor = await world.scriptedAuditor()
@@ -208,7 +218,7 @@ it('pay and return say how it went, also by their exit codes', async () => {
   world.address('auditor', 'http://127.0.0.1:1')
   expect(await user('return', '--all')).toMatch(/^3 .*does not confirm.*--anyway/)
   expect(await user('return', '--count', '1', '--anyway')).toMatch(/^0 entry/)
-  expect(await user('return', '--all', '--anyway')).toMatch(/^1 entry.*^1 tokens are left/ms)
+  expect(await user('return', '--all', '--anyway')).toMatch(/^1 entry.*^money is left/ms)
   world.address('bank', 'http://127.0.0.1:1')
   for (const command of ['return', 'withdraw'])
     expect(await user(command, '--count', '1')).toMatch(/^3 .*nothing was begun/)

@@ -7,6 +7,7 @@ import { underWay } from '../shared/interrupt.ts'
 import { type Output, pairs, printableLine, short, table } from '../shared/output.ts'
 import { newFile } from '../shared/output-paths.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
+import type { Entry } from './entries.ts'
 import type { Purchase } from './payments.ts'
 import type { Outcome, Wallet, WalletSettings } from './wallet.ts'
 
@@ -174,6 +175,9 @@ const outcomeTable = (rows: readonly Record<string, unknown>[], ifEmpty = 'nothi
     ifEmpty,
   )
 
+/** The tokens of a claim are spent. */
+const holdsMoney = (open: Entry): boolean => open.kind !== 'payment' || open.state === 'open'
+
 function addReturn(user: Command): void {
   chosen(user.command('return').description('give free tokens back to the bank, which refunds them'))
     .option('--count <n>', 'how many; those first that run out first', wholeNumber(1))
@@ -196,13 +200,14 @@ function addReturn(user: Command): void {
           : wallet.returnTokens(options.count, options.anyway))
         const rows = await Promise.all(outcomes.map(outcomeJson))
         // whoever empties a wallet before its key is revoked must not take this for done
-        const left = options.all ? wallet.book.tokensIn('pledged').length + wallet.book.tokensIn('unchecked').length : 0
-        const note = left > 0 ? `\n${left} tokens are left, in open payments or unchecked: mupib user recover` : ''
+        const { book } = wallet
+        const hasLeft = options.all && (book.openEntries.some(holdsMoney) || book.tokensIn('unchecked').length > 0)
+        const note = hasLeft ? '\nmoney is left in what is open or unchecked: mupib user recover' : ''
         output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free') + note)
         const problem = outcomes.find(outcome => outcome.problem)?.problem
         const { isShortReturn } = await entriesModule()
         if (problem) process.exitCode = exitCodeOf(problem)
-        else if (left > 0 || outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
+        else if (hasLeft || outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
       }),
     )
 }

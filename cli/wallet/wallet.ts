@@ -11,6 +11,7 @@ import { checkUnexpired, type PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CallLimits } from '../shared/http.ts'
 import { MemberNews } from '../shared/member-news.ts'
+import { passingCodes } from '../shared/parts.ts'
 import { WalletBook } from './book.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
@@ -221,7 +222,8 @@ export class Wallet {
       if (this.restoration?.restoredAt !== before) throw error
       if (isAnyway) return
       const { code, message } = toMupibError(error)
-      throw new MupibError(code, `the auditor does not confirm that this wallet is no old copy: ${message}`, {
+      const own = passingCodes.includes(code) ? code : 'refused'
+      throw new MupibError(own, `the auditor does not confirm that this wallet is no old copy: ${message}`, {
         hint: 'if you are sure, add --anyway; tokens that you did spend count as spent twice',
         cause: error,
       })
