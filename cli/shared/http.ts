@@ -181,11 +181,11 @@ export function call<T>(
 }
 
 /** What a page may answer instead of its content. */
-const pageRefusals: readonly ErrorCode[] = ['not_found', 'undecided', 'rate_limited']
+const pageRefusals: readonly ErrorCode[] = ['not_found', 'undecided', 'rate_limited', 'usage', 'bad_input']
 
 /**
  * Reads an unsigned page of another party, as an object or a list of unchecked shape. Its errors say whose word they are,
- * and lose their advice. Throws `not_found`, `undecided`, `rate_limited`, `unreachable`, `timeout`, `stopped`.
+ * and lose their advice. Throws one of `pageRefusals`, `unreachable`, `timeout`, `stopped`.
  */
 export function readPage<T extends object>(base: string, path: string, limits: CallLimits = {}): Promise<T> {
   const url = new URL(path, base)
