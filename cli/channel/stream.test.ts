@@ -15,7 +15,7 @@ import { lockSuite, openChain } from '../../proto/locks/suites.ts'
 import type { ChannelState } from '../../proto/verdict.ts'
 import { aborted } from '../shared/interrupt.ts'
 import { ChannelClient, channelProtocol, draftChannel } from './client.ts'
-import { noItem } from './client-rules.ts'
+import { noItem, stepClient } from './client-rules.ts'
 import { channelLimits } from './limits.ts'
 import { type ClientMessage, encodeMessage } from './messages.ts'
 import { ChannelStore } from './store.ts'
@@ -118,12 +118,13 @@ class World {
     return this.vendor.accept(terms, signChannel(channelDigest(terms), 'client', clientKey))
   }
 
-  async startClient(ahead = 1): Promise<void> {
+  async startClient(ahead = 1, step = stepClient): Promise<void> {
     this.client = await ChannelClient.load({
       store: new ChannelStore(this.clientDisk),
       channel: this.channel,
       key: clientKey,
       ahead,
+      step,
       now: () => 0,
       onClaim: claim => this.claims.client.push(claim),
       onFault: reason => this.faults.push(reason),
@@ -289,6 +290,27 @@ describe('a channel over streams', () => {
     await world.vendor.ledger(world.channel, { state: 'closing', index: 0 })
     expect([world.claims.vendor, world.served]).toMatchObject([[{ index: 2 }], [1, 2]])
     await refused
+  })
+
+  it('contests a close in the middle of a turn, which its client can stretch with closes that are refused', async () => {
+    const world: World = new World({
+      deliver: (channel, index) => {
+        if (index === 1) void world.vendor.ledger(channel, { state: 'closing', index: 0 })
+        return new Uint8Array()
+      },
+    })
+    await world.startVendor()
+    await world.draft()
+    await world.offer()
+    const signature = new Uint8Array(64)
+    const junk = { type: 'close', release: { channel: zeroDigest, index: 0, signature }, signature } as const
+    await world.startClient(8, (context, state, event) => {
+      const next = stepClient(context, state, event)
+      return event.type === 'pay' ? { ...next, effects: [...next.effects, { type: 'send', message: junk }] } : next
+    })
+    await world.pay(8).catch(() => {})
+    await eventually(() => expect(world.claims.vendor).toHaveLength(1))
+    expect(world.claims.vendor).toMatchObject([{ index: 1 }])
   })
 
   it('takes no turn for a stream that goes on after the settlement', async () => {

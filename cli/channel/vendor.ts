@@ -83,8 +83,8 @@ class VendorChannel {
   readonly #pace: Pace
   /** Cuts the wait for a turn short. */
   #waking = new AbortController()
-  /** What has ended the channel. It comes before a turn that was waiting, so that no lock of that delays the claim. */
-  readonly #ending: Input[] = []
+  /** What has ended the channel. It comes before whatever is left of a turn, so that none of that delays the claim. */
+  readonly #ending: VendorEvent[] = []
   #state: VendorState
   #link: Link | undefined
   #lockTimer: NodeJS.Timeout | undefined
@@ -107,7 +107,7 @@ class VendorChannel {
           await pace.rest(link.peerId, signal)
           await pace.next(signal)
         }
-        await this.#turn([...new Set([...this.#ending.splice(0), ...inputs])])
+        await this.#turn(inputs)
       } catch (error) {
         options.onFailure?.(error)
         throw error
@@ -148,7 +148,7 @@ class VendorChannel {
     const isUrgent = message.type === 'ledger' || message.type === 'end'
     if (isUrgent) {
       // handling it twice changes nothing
-      if (message.type === 'end' || message.state !== 'open') this.#ending.push(input)
+      if (message.type === 'end' || message.state !== 'open') this.#ending.push(message)
       this.#waking.abort()
       this.#waking = new AbortController()
     }
@@ -167,6 +167,8 @@ class VendorChannel {
     for (const [event, link] of this.#events(inputs)) {
       // a close is signed at what was served, and a new stream gets nothing before the answer to its `hello`
       if (event.type === 'close' || event.type === 'hello') await this.#carryOut(effects.splice(0))
+      // with such events, a client can make one turn as long as a dispute window
+      for (const ending of this.#ending.splice(0)) await this.#carryOut(this.#step(ending))
       if (event.type === 'hello') this.#link = link
       effects.push(...this.#step(event))
     }
