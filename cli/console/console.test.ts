@@ -10,6 +10,7 @@ import { genesisHash, genesisToJson } from '../../proto/genesis.ts'
 import { answerToJson } from '../../proto/proof.ts'
 import { createAnswer, digestOfName, testGenesis } from '../../proto/testing/fixtures.ts'
 import { Browser, chromium, chromiumNote } from '../testing/browser.ts'
+import { tokenPage } from '../testing/evidence.ts'
 import type { Gathered, Now } from './api.ts'
 import { validatorsOf } from './commands.ts'
 import { openConsole } from './console.ts'
@@ -98,7 +99,7 @@ test.skipIf(!chromium)(`shows no token as spent by a certified record that lacks
   const record = digestOfName('record')
   const payments = [{ tokens: [{ publication: 99, index: 0, use: 'consumed' }] }]
   const liar = await validator('v1', {
-    '/tokens/bank-99-0': { state: 'consumed', consumed: { record, height: 5, transaction: 0 } },
+    '/tokens/bank-99-0': tokenPage(record),
     '/blocks': [{}],
     [`/records/${record}`]: { proof: answerToJson(createAnswer(genesisHash(genesis))), payments },
   })
