@@ -6,7 +6,8 @@ import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { MupibError } from '../../proto/errors.ts'
 import { run, silentFor, silentService } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { aborted, interruptible } from './interrupt.ts'
@@ -49,8 +50,11 @@ async function networkWith(bank: () => Promise<string>): Promise<{ dir: string; 
   return { dir, http }
 }
 
+const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
+
 it.each([
-  ['user withdraw --count 1 --user alice', 'SIGINT', /mupib user recover/],
+  // nothing is ordered before the bank has answered
+  ['user withdraw --count 1 --user alice', 'SIGINT', /^$/],
   ['bank deposit alice 5', 'SIGINT', /--reference [0-9a-f-]{36}/],
   ['bank issue alice --count 1', 'SIGINT', /--order [0-9a-f]{32}/],
   ['backup copy --dir bank', 1, /stopped/],
@@ -58,13 +62,32 @@ it.each([
 ])('ends `%s` at Ctrl-C while nobody answers', async (command, ending, said) => {
   const { dir, http } = await networkWith(() => silentService(() => child.killed || child.kill('SIGINT')))
   const before = readdirSync(dir)
-  const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
   const args = [program, '--dir', '.', ...command.replace('SILENT', http).split(' ')]
   const child = spawn(process.execPath, args, { cwd: dir })
   onTestFinished(() => void child.kill('SIGKILL'))
   const [errors] = await Promise.all([text(child.stderr), once(child, 'exit')])
   expect(errors).toMatch(said)
   expect([child.signalCode ?? child.exitCode, readdirSync(dir)]).toEqual([ending, before])
+})
+
+it('says how to finish an order that is interrupted at the bank', async () => {
+  const world = await PartyWorld.start()
+  onTestFinished(() => world.close())
+  await (await world.wallet('alice', 1)).close()
+  const child = spawn(process.execPath, [program, ...'user withdraw --count 1 --user alice --dir .'.split(' ')], {
+    cwd: world.net.dir,
+  })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const exit = once(child, 'exit')
+  vi.spyOn(world.bank, 'issueFinal').mockImplementation(async () => {
+    child.kill('SIGINT')
+    await exit
+    throw new MupibError('stopped', 'nobody listens')
+  })
+  expect([await text(child.stderr), await exit]).toEqual([
+    expect.stringContaining('mupib user recover'),
+    [null, 'SIGINT'],
+  ])
 })
 
 it('names a deposit that the bank may still book when the wait for it is over', async () => {
