@@ -184,14 +184,19 @@ it.for([
   expect([recovered.exitCode, world.moneyOf(wallet)]).toEqual([exitCode, money])
 })
 
-it('return --all does not end well while an order is open', async () => {
+it('return --all does not end well while an order is open, and begins nothing if the bank refuses the wallet', async () => {
   world = await PartyWorld.start()
   await world.scriptedAuditor()
   const wallet = await world.wallet('alice', 3)
   vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new MupibError('stopped', 'the bank stops'))
   await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
   await wallet.close()
-  expect((await run('user', 'return', '--all', '--dir', wallet.home.dir)).exitCode).toBe(1)
+  const returnAll = () => run('user', 'return', '--all', '--anyway', '--dir', wallet.home.dir)
+  expect(await returnAll()).toMatchObject({ exitCode: 1, errors: '' })
+  vi.spyOn(world.bank, 'account').mockImplementation(() => {
+    throw new MupibError('times', 'the clock is wrong')
+  })
+  expect((await returnAll()).errors).toContain('nothing was begun')
 })
 
 it('pay and return say how it went, also by their exit codes', async () => {
