@@ -1,9 +1,11 @@
 // Reads the JSON objects of files and requests. Every error names the field, and unknown fields are refused rather than
 // ignored.
+import { isHex } from '../../proto/bytes.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
+import { shortened } from './output.ts'
 
-/** Another party may have chosen the name, and made it megabytes long. */
-const shortened = (name: string): string => (name.length > 256 ? `${[...name.slice(0, 256)].join('')}…` : name)
+/** Of a field's name in an error. Another party may have made it megabytes long. */
+const nameCharsMax = 256
 
 /** Reads the fields of a JSON object. A wrong or unknown one throws the reader's error code. */
 export class FieldReader {
@@ -22,7 +24,7 @@ export class FieldReader {
 
   /** Throws an error about a field. */
   fail(name: string, wanted: string): never {
-    const field = shortened(name)
+    const field = shortened(name, nameCharsMax)
     throw new MupibError(this.#code, `${this.#where}: ${field} must be ${wanted}`, { field })
   }
 
@@ -61,7 +63,7 @@ export class FieldReader {
   /** Reads lower-case hex of this many bytes. */
   hex(name: string, bytes: number): string {
     const value = this.raw(name)
-    if (typeof value === 'string' && value.length === 2 * bytes && /^[0-9a-f]*$/.test(value)) return value
+    if (typeof value === 'string' && value.length === 2 * bytes && isHex(value)) return value
     return this.fail(name, `${bytes} bytes in lower-case hex`)
   }
 
@@ -98,7 +100,7 @@ export class FieldReader {
   end(): void {
     const unknown = this.names().find(name => !this.#seen.has(name))
     if (unknown === undefined) return
-    const field = shortened(unknown)
+    const field = shortened(unknown, nameCharsMax)
     throw new MupibError(this.#code, `${this.#where}: no field ${field} is known here`, { field })
   }
 }

@@ -6,7 +6,7 @@ import { parseBounded } from './bounded-json.ts'
 import { ownFaults, toMupibError } from './errors.ts'
 import { exchange, type HttpReply } from './exchange.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
-import { toJson } from './output.ts'
+import { shortened, toJson } from './output.ts'
 import { hasCode, isSigned, type PartyName, type Replier, signRequest, verifyReply } from './signed-http.ts'
 
 /** How long a service may take to answer a request, in milliseconds. */
@@ -33,12 +33,7 @@ const retryMsMin = 1_000
 const errorCharsMax = 2_048
 
 /** A second line of another party could pass for the command's own, such as "delivered: …". */
-function oneLine(value: unknown): string {
-  const text = String(value)
-  // a slice alone would keep the whole text in memory
-  const kept = text.length > errorCharsMax ? `${[...text.slice(0, errorCharsMax)].join('')}…` : text
-  return kept.replaceAll('\n', ' ')
-}
+const oneLine = (value: unknown): string => shortened(String(value), errorCharsMax).replaceAll('\n', ' ')
 
 /** Returns the error that a service answers; undefined if it is none. */
 export function errorIn(body: unknown): MupibError | undefined {

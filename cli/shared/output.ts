@@ -86,18 +86,19 @@ export interface Column<T> {
   readonly right?: boolean
 }
 
-/** Another party may have chosen the text, and every row is padded to the longest. */
-function cellText(value: unknown): string {
-  const text = String(value)
-  return text.length > 1_024 ? `${text.slice(0, 1_024)}…` : text
-}
+/** Cuts a text that another party may have chosen. The result is a copy: a slice would keep the whole text in memory. */
+export const shortened = (text: string, charsMax: number): string =>
+  text.length > charsMax ? `${[...text.slice(0, charsMax)].join('')}…` : text
+
+/** Every row is padded to the longest. */
+const cellCharsMax = 1_024
 
 /** Formats a plain table with a header; returns `empty` if there are no rows. */
 export function table<T>(rows: readonly T[], columns: readonly Column<T>[], empty = 'none'): string {
   if (rows.length === 0) return empty
   const lines = [
     columns.map(column => column.head),
-    ...rows.map(row => columns.map(column => printableLine(cellText(column.cell(row))))),
+    ...rows.map(row => columns.map(column => printableLine(shortened(String(column.cell(row)), cellCharsMax)))),
   ]
   const widths = columns.map((_, at) => lines.reduce((most, line) => Math.max(most, line[at]!.length), 0))
   return lines
