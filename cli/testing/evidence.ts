@@ -181,7 +181,12 @@ export function forged<T extends HolderPayment>(payment: T, network: Digest, by:
 
 /** A validator's page of a token that a record has consumed. */
 export const tokenPage = (record: string) => ({
-  ...{ state: 'consumed', value: '1', issuedAt: 'once', payBy: 'soon', expiry: 'later', hash: zeroDigest },
+  state: 'consumed',
+  value: '1',
+  issuedAt: 'once',
+  payBy: 'soon',
+  expiry: 'later',
+  hash: zeroDigest,
   consumed: {
     record,
     kind: 'tokenBlock',

@@ -146,13 +146,19 @@ it('a user buys from a vendor at the command line, with processes that come and 
   })
 })
 
-it('recover does not call an order open that the bank has refused', async () => {
+/** Starts a world in which alice has this much money, and an order of three tokens that the bank has not filled. */
+async function withOpenOrder(money: number) {
   world = await PartyWorld.start()
   await world.scriptedAuditor()
-  const wallet = await world.wallet('alice', 1)
+  const wallet = await world.wallet('alice', money)
   vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new MupibError('stopped', 'the bank stops'))
   await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
   await wallet.close()
+  return { bank: world.bank, wallet }
+}
+
+it('recover does not call an order open that the bank has refused', async () => {
+  const { wallet } = await withOpenOrder(1)
   expect(JSON.parse((await run('user', 'recover', '--dir', wallet.home.dir)).output)).toMatchObject({
     entries: [{ state: 'refused', problem: { code: 'insufficient_funds' } }],
     balance: { open: 0 },
@@ -185,15 +191,10 @@ it.for([
 })
 
 it('return --all does not end well while an order is open, and begins nothing if the bank refuses the wallet', async () => {
-  world = await PartyWorld.start()
-  await world.scriptedAuditor()
-  const wallet = await world.wallet('alice', 3)
-  vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new MupibError('stopped', 'the bank stops'))
-  await expect(wallet.withdraw(3)).rejects.toMatchObject({ code: 'stopped' })
-  await wallet.close()
+  const { bank, wallet } = await withOpenOrder(3)
   const returnAll = () => run('user', 'return', '--all', '--anyway', '--dir', wallet.home.dir)
   expect(await returnAll()).toMatchObject({ exitCode: 1, errors: '' })
-  vi.spyOn(world.bank, 'account').mockImplementation(() => {
+  vi.spyOn(bank, 'account').mockImplementation(() => {
     throw new MupibError('times', 'the clock is wrong')
   })
   expect((await returnAll()).errors).toContain('nothing was begun')
