@@ -284,7 +284,7 @@ describe('a channel over streams', () => {
     // as if a full till had minutes of locks to check
     const waiting = vi
       .spyOn(pace, 'next')
-      .mockImplementation(signal => (signal ? aborted(signal) : new Promise(() => {})))
+      .mockImplementation((_, signal) => (signal ? aborted(signal) : new Promise(() => {})))
     const refused = expect(world.pay(1)).rejects.toThrow('closed')
     await eventually(() => expect(waiting).toHaveBeenCalled())
     await world.vendor.ledger(world.channel, { state: 'closing', index: 0 })

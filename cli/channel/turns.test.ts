@@ -25,7 +25,7 @@ it('a client rests while somebody else is served too, or after a long piece of w
   let pace = new Pace()
   const ending = new AbortController()
   const isResting = (customer: string): Promise<boolean> =>
-    Promise.race([pace.rest(customer, ending.signal).then(() => false), pace.next().then(() => true)])
+    Promise.race([pace.rest(customer, ending.signal).then(() => false), pace.next(customer).then(() => true)])
   const flood = (): void => {
     for (let count = 0; count < 1_000; count++) pace.charge('eve', 40)
   }
@@ -42,7 +42,7 @@ it('a client rests while somebody else is served too, or after a long piece of w
 
 it('whoever is woken does not wait for those before it', async () => {
   const [pace, waking] = [new Pace(), new AbortController()]
-  const turns = [pace.next().then(() => 'before'), pace.next(waking.signal).then(() => 'woken')]
+  const turns = [pace.next('a').then(() => 'before'), pace.next('b', waking.signal).then(() => 'woken')]
   waking.abort()
   expect(await Promise.race(turns)).toBe('woken')
 })
@@ -50,9 +50,39 @@ it('whoever is woken does not wait for those before it', async () => {
 it('everything else has its turn between two pieces of work', async () => {
   const pace = new Pace()
   const done: string[] = []
-  const work = ['a', 'b', 'c'].map(name => pace.next().then(() => done.push(name)))
+  const work = ['a', 'b', 'c'].map(name => pace.next(name).then(() => done.push(name)))
   await new Promise(resolve => setImmediate(resolve))
   expect(done.length).toBeLessThan(2)
   await Promise.all(work)
   expect(done).toEqual(['a', 'b', 'c'])
+})
+
+/** Has a channel take so many turns, and notes each. */
+async function takeTurns(pace: Pace, customer: string, workMs: number, count: number, done: string[]): Promise<void> {
+  for (let turn = 0; turn < count; turn++) {
+    await pace.next(customer)
+    pace.charge(customer, workMs)
+    done.push(customer)
+  }
+}
+
+it('a modest client is next, however many channels and keys a crowd has', async () => {
+  const [pace, done] = [new Pace(), [] as string[]]
+  const crowd = Array.from({ length: 80 }, (_, at) => takeTurns(pace, `eve ${at % 8}`, 400, 1, done))
+  await Promise.all(crowd.slice(0, 32))
+  for (let payment = 0; payment < 10; payment++) {
+    const before = done.length
+    await takeTurns(pace, 'alice', 1, 1, done)
+    expect(done.slice(before)).toEqual(['alice'])
+    await new Promise(resolve => setImmediate(resolve))
+  }
+  expect(done.length).toBeLessThan(80)
+  await Promise.all(crowd)
+})
+
+it('a newcomer cannot make up for all the work that others have had', async () => {
+  const [pace, done] = [new Pace(), [] as string[]]
+  await takeTurns(pace, 'alice', 400, 50, [])
+  await Promise.all([takeTurns(pace, 'eve', 400, 10, done), takeTurns(pace, 'alice', 400, 1, done)])
+  expect(done.indexOf('alice')).toBe(4)
 })

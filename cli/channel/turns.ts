@@ -1,6 +1,8 @@
 // Handles events in turns. Everything that arrives during one turn makes up the next, so one check and one synced
 // write serve all of it.
 import { setTimeout as pause } from 'node:timers/promises'
+import { createLru } from '../../node/lru.ts'
+import { networkLimits } from '../../node/p2p/limits.ts'
 import { TimeShares } from '../../node/p2p/time-shares.ts'
 
 /** How long somebody counts as a customer after it was last served, in milliseconds. */
@@ -12,12 +14,23 @@ const longMs = 50
 const aloneFactor = 1 / 3
 
 /**
+ * How much work a customer can save up by asking for little, in milliseconds. It is more than the longest turn, so that
+ * a modest customer is always next.
+ */
+const creditMs = 1_000
+
+/**
  * Lets channels take turns with each other and with everything else in the process. Turns alone would not be fair: one
  * can take a thousand times as long as another. So a client has only its share of the time, unless it is alone.
  */
 export class Pace {
   readonly #shares = new TimeShares()
-  #last: Promise<void> = Promise.resolve()
+  /** What lets each waiting channel go on, with its customer, in the order of arrival. */
+  readonly #waiting = new Map<() => void, string>()
+  readonly #workMs = createLru<string, number>(networkLimits.penaltyPeers)
+  /** The most work that a customer had had when its turn came. */
+  #levelMs = 0
+  #serving: NodeJS.Immediate | undefined
   #latest: { readonly customer: string; readonly at: number } | undefined
   #sharedUntil = Number.NEGATIVE_INFINITY
 
@@ -26,6 +39,7 @@ export class Pace {
     const [latest, at] = [this.#latest, performance.now()]
     if (latest && latest.customer !== customer) this.#sharedUntil = latest.at + presentMs
     this.#latest = { customer, at }
+    this.#workMs.set(customer, this.#workOf(customer) + workMs)
     if (at < this.#sharedUntil) this.#shares.charge(customer, workMs)
     else if (workMs > longMs) this.#shares.charge(customer, workMs * aloneFactor)
   }
@@ -36,19 +50,39 @@ export class Pace {
     if (waitMs > 0) await pause(waitMs, undefined, { signal }).catch(() => {})
   }
 
-  /** Waits until all that came before have had their turn, which can take minutes, or for the signal. */
-  next(signal?: AbortSignal): Promise<void> {
-    this.#last = this.#last.then(() => new Promise(resolve => setImmediate(resolve)))
+  /**
+   * Waits for a turn, or for the signal. The customer that has had the least work comes first (start-time fair queuing,
+   * Goyal et al. 1996), so more channels gain it nothing.
+   */
+  next(customer: string, signal?: AbortSignal): Promise<void> {
     // not `unlessAborted`, which costs too much for every payment
     return new Promise(resolve => {
+      if (signal?.aborted) return resolve()
       const go = (): void => {
         signal?.removeEventListener('abort', go)
+        this.#waiting.delete(go)
         resolve()
       }
       signal?.addEventListener('abort', go)
-      if (signal?.aborted) go()
-      void this.#last.then(go)
+      this.#waiting.set(go, customer)
+      this.#serving ??= setImmediate(() => this.#serve())
     })
+  }
+
+  #workOf(customer: string): number {
+    return Math.max(this.#levelMs - creditMs, this.#workMs.get(customer) ?? 0)
+  }
+
+  /** Gives one turn in each round of the event loop. */
+  #serve(): void {
+    let [first, leastMs]: [(() => void) | undefined, number] = [undefined, Number.POSITIVE_INFINITY]
+    for (const [go, customer] of this.#waiting) {
+      const workMs = this.#workOf(customer)
+      if (workMs < leastMs) [first, leastMs] = [go, workMs]
+    }
+    if (first) this.#levelMs = Math.max(this.#levelMs, leastMs)
+    first?.()
+    this.#serving = this.#waiting.size > 0 ? setImmediate(() => this.#serve()) : undefined
   }
 }
 

@@ -105,7 +105,7 @@ class VendorChannel {
         if (link) {
           const { signal } = this.#waking
           await pace.rest(link.peerId, signal)
-          await pace.next(signal)
+          await pace.next(link.peerId, signal)
         }
         await this.#turn(inputs)
       } catch (error) {
