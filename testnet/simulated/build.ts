@@ -40,6 +40,7 @@ const forOurs: Readonly<Record<string, string>> = {
   pino: 'pino.ts',
   'prom-client': 'prom-client.ts',
   'node/storage/level-database.ts': 'level-database.ts',
+  'proto/locks/bls.ts': 'bls.ts',
   'proto/sodium.ts': 'sodium.ts',
   'testnet/experiments/real/disks.ts': 'disks.ts',
   'testnet/experiments/real/faults/machine.ts': 'fault-machine.ts',

@@ -12,6 +12,12 @@ const costsMs = { packet: 0.12, kilobyte: 0.06, check: 0.12 } as const
 export const chargePacket = (bytes: number): void =>
   currentLife()?.work(costsMs.packet + (bytes / 1_000) * costsMs.kilobyte)
 
+/** A slow machine's milliseconds for checking a BLS signature or lock; a fast one needs a third. */
+const pairingMs = 100
+
+/** Charges the process that runs for checking a BLS signature or lock. */
+export const chargePairing = (): void => currentLife()?.work(pairingMs)
+
 const insideRecords = [domainPrefix('tokenSignature'), domainPrefix('payloadSignature')]
 
 /** Charges a validator for checking a token's or a holder's signature. Honest load causes next to none, so packets do not cover them. */

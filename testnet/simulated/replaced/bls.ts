@@ -1,0 +1,49 @@
+// proto/locks/bls.ts of the simulated build. Signatures are hashes over the public key and the message, and a check takes
+// its time on the virtual clock: real ones would make a busy till slower to simulate than to run.
+import { createHash } from 'node:crypto'
+import { bytesEqual } from '../../../proto/bytes.ts'
+import { type LockedStep, type LockSuite, messageBytes } from '../../../proto/locks/lock-suite.ts'
+import { chargePairing } from '../costs.ts'
+
+const [keyBytes, pointBytes] = [48, 96]
+
+const hashed = (outputLength: number, ...parts: Uint8Array[]): Uint8Array =>
+  createHash('shake256', { outputLength }).update(Buffer.concat(parts)).digest()
+
+const xor = (a: Uint8Array, b: Uint8Array): Uint8Array => Uint8Array.from(a, (byte, at) => byte ^ b[at]!)
+
+export const blsSuite: LockSuite = {
+  isVerifiable: true,
+  commitmentBytes: 0,
+  lockBytes: pointBytes,
+  signatureBytes: pointBytes,
+
+  keyGen(seed) {
+    const publicKey = hashed(keyBytes, seed)
+    return {
+      publicKey,
+      sign(message) {
+        if (message.length !== messageBytes) throw new RangeError('a message that is signed is 32 bytes')
+        return { message, commitment: new Uint8Array(0), signature: hashed(pointBytes, publicKey, message) }
+      },
+      lock: (previous, next) => xor(previous.signature, next.signature),
+    }
+  },
+
+  unlock: (lock, next) => (lock.length === pointBytes && next.length === pointBytes ? xor(lock, next) : undefined),
+
+  verifier(publicKey) {
+    if (publicKey.length !== keyBytes || !publicKey.some(Boolean)) return undefined
+    const verify = (step: LockedStep, signature: Uint8Array): boolean => {
+      chargePairing()
+      return step.commitment.length === 0 && bytesEqual(hashed(pointBytes, publicKey, step.message), signature)
+    }
+    const verifyLock = (previous: LockedStep, next: LockedStep, lock: Uint8Array): boolean =>
+      next.commitment.length === 0 && verify(previous, xor(lock, hashed(pointBytes, publicKey, next.message)))
+    return {
+      verify,
+      verifyLock,
+      verifyLocks: (first, links) => links.every((link, at) => verifyLock(links[at - 1] ?? first, link, link.lock)),
+    }
+  },
+}
