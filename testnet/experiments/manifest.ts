@@ -243,6 +243,8 @@ const behaviours = <Name extends string>(dishonest: Readonly<Record<Name, unknow
 const channels = z.strictObject({
   /** Clients, each with one channel at a time. */
   count: z.number().int().min(1).max(32).default(3),
+  /** More clients, honest ones, which keep the till busy with BLS locks. */
+  crowd: z.number().int().min(0).max(64).default(0),
   /** Channels of each, one after the other. */
   each: z.number().int().min(1).max(8).default(1),
   /** Payments per second of each. */

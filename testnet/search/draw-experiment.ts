@@ -164,7 +164,8 @@ function drawChannels(random: Random, seed: number): object {
   const behaviours = [
     {},
     {},
-    ...Object.keys(dishonestClients).map(client => ({ client })),
+    // a turn can only be stretched at a busy till, and those have schedules of their own
+    ...Object.keys(dishonestClients).flatMap(client => (client === 'stretches-turns' ? [] : { client })),
     { client: 'closes-old' },
     ...(Object.keys(dishonestVendors) as VendorBehaviour[]).flatMap(vendor =>
       lateVendors.has(vendor) ? [] : { vendor },

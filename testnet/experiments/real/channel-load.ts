@@ -1,7 +1,14 @@
 // The channels of a real run: a till and clients as processes of their own, beside the network.
 import { ChannelBook } from '../../load/channels/book.ts'
 import { type SeenLine, seenFileOf } from '../../load/channels/client-process.ts'
-import { type ChannelGroup, type ChannelRates, makeClient, makeTill, tillName } from '../../load/channels/parties.ts'
+import {
+  type ChannelGroup,
+  type ChannelRates,
+  makeClient,
+  makeTill,
+  ratesOf,
+  tillName,
+} from '../../load/channels/parties.ts'
 import type { Market } from '../../load/market.ts'
 import { stopActor } from '../../network/control.ts'
 import { type Actor, actorNamed, clientActor, type NetworkFiles, withVendor } from '../../network/folders.ts'
@@ -47,7 +54,8 @@ export async function addChannelParties(
     for (const { till, load } of groups) await makeTill(files, tills.get(till)!, load)
     await startServices(files, [...tills.values()], progress, signal, onStarted)
     for (const { till, load, clients: names } of groups)
-      for (const name of names) await makeClient(files, actorNamed(files, name), tills.get(till)!, load)
+      for (const [at, name] of names.entries())
+        await makeClient(files, actorNamed(files, name), tills.get(till)!, ratesOf(load, at))
   } catch (error) {
     await stop()
     throw error

@@ -25,15 +25,22 @@ export const tillName = 'till'
 export const groupOf = (load: ChannelRates): ChannelGroup => ({
   load,
   till: tillName,
-  clients: Array.from({ length: load.count }, (_, at) => `client-${at + 1}`),
+  clients: Array.from({ length: load.count + load.crowd }, (_, at) => `client-${at + 1}`),
 })
+
+/** A crowd always has a full turn of locks waiting, and pays for longer than most channels last. */
+const ofCrowd = { client: 'honest', suite: 'bls', rate: 100, ahead: 32, payments: 64 } as const
+
+/** Returns how a group's client pays, by its place in the group. The crowd comes last. */
+export const ratesOf = (load: ChannelRates, at: number): ChannelRates =>
+  at < load.count ? load : { ...load, ...ofCrowd }
 
 /** Creates a till's folder and account. */
 export async function makeTill(network: NetworkFiles, till: Actor, load: ChannelRates): Promise<void> {
   const channels = {
     unit: String(load.unit),
     windowMs: load.window,
-    paymentsMax: load.payments,
+    paymentsMax: Math.max(load.payments, load.crowd > 0 ? ofCrowd.payments : 0),
     suites: Object.keys(lockSuites),
   }
   await makeVendor(network, till, [], { channels })

@@ -45,6 +45,7 @@ const dishonestClient: Readonly<Record<Exclude<ClientBehaviour, 'honest'>, Outco
   'bad-lock': { refused: ['bad_lock'], proved: 'bad_lock' },
   'two-payments': { refused: ['conflict'], proved: 'conflicting_payments' },
   'replays-channel': { each: 2, by: ['joint', 'joint'], refused: ['wrong_channel', 'bad_signature'] },
+  'stretches-turns': { by: ['vendor'], refused: ['wrong_channel'], proved: 'contested_close' },
 }
 const dishonestVendor: Readonly<Record<Exclude<VendorBehaviour, 'honest'>, Outcome>> = {
   vanishes: { waits: true, by: ['client'] },

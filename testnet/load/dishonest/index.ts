@@ -5,6 +5,7 @@ import { lyingVendor } from './lying-vendor.ts'
 import { oldClose } from './old-close.ts'
 import { replayedChannel } from './replayed-channel.ts'
 import { stolenWord } from './stolen-word.ts'
+import { stretchedTurns } from './stretched-turns.ts'
 import { twoPayments } from './two-payments.ts'
 import { vanishingClient } from './vanishing-client.ts'
 import { vanishingVendor } from './vanishing-vendor.ts'
@@ -15,6 +16,7 @@ export const dishonestClients = {
   'bad-lock': badLock,
   'two-payments': twoPayments,
   'replays-channel': replayedChannel,
+  'stretches-turns': stretchedTurns,
 } as const satisfies Record<string, DishonestClient>
 export type ClientBehaviour = 'honest' | keyof typeof dishonestClients
 
