@@ -141,6 +141,23 @@ function withCrowd(random: Random, manifest: Manifest): Manifest {
   return { ...manifest, load: { ...load, channels }, faults: [...faults, ...added] }
 }
 
+/** A client closes at an old payment while a crowd gives the till more locks to check than fit into the window. */
+function withBusyTill(random: Random, manifest: Manifest): Manifest {
+  const { network, load } = manifest
+  if (!load.channels || isSlowRun(manifest)) return manifest
+  const cheat = random.pick([
+    { client: 'closes-old', suite: 'bls', ahead: 12, payments: 12 },
+    { client: 'stretches-turns', suite: 'xor', ahead: 64, payments: 64 },
+  ] as const)
+  const crowded = { ...cheat, vendor: 'honest', crowd: random.between(40, 48), each: 1, rate: 100 } as const
+  return {
+    ...manifest,
+    // one for each process
+    network: { ...network, processors: 64 },
+    load: { ...load, channels: { ...load.channels, ...crowded, window: 15_000, lasts: 70_000 } },
+  }
+}
+
 /** Somebody's certificate expires in mid-load, and is renewed too late. */
 function withExpiry(random: Random, manifest: Manifest): Manifest {
   const { load, phases, faults } = manifest
@@ -197,6 +214,7 @@ export function withTwists(seed: number, plain: Manifest): Manifest {
   const twisted = twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
   // not one of the twists, because most schedules have no channels
   if (seed % 20 === 1) return withCrowd(new Random(seed).fork(87), twisted)
+  if (seed % 100 === 24) return withBusyTill(new Random(seed).fork(89), twisted)
   if (seed % 20 === 11) return withTheft(new Random(seed).fork(88), twisted, seed % 60 === 51 ? 'bank' : 'auditor')
   // unlike a till, a swindler does not show an auditor what its lost store had approved
   const isLoss = (fault: Fault): boolean =>

@@ -8,6 +8,25 @@ const fetcher = 'node/sync/fetcher.ts'
 
 export const formerBugs: readonly PlantedBug[] = [
   bug(
+    'contest-waits-for-turn',
+    'a till contests a close only when the channel has its turn, after all that came before',
+    change(
+      'cli/channel/turns.ts',
+      'const workMs = this.#workOf(customer)',
+      'const workMs = BUG ? 0 : this.#workOf(customer)',
+    ),
+    change(
+      'cli/channel/vendor.ts',
+      'pace.next(link.peerId, signal)',
+      'pace.next(link.peerId, BUG ? undefined : signal)',
+    ),
+  ),
+  bug(
+    'contest-waits-for-end-of-turn',
+    'a till contests a close only after a turn that the client can make as long as it likes',
+    change('cli/channel/vendor.ts', 'of this.#ending.splice(0))', 'of BUG ? [] : this.#ending.splice(0))'),
+  ),
+  bug(
     'sync-with-gap',
     'a run of fetched blocks may leave out its first, if that was executed and is not final',
     change(
