@@ -204,7 +204,7 @@ describe('an auditor that accepts both banks', () => {
     const server = impostorOf(second)
     server.post('/transfers', { config: { access: ['auditor'] } }, async () => ({ startedAt: -1 }))
     await world.serve('bank-2', server)
-    await expect(auditor.flush()).resolves.toBe(0)
+    await expect(auditor.flush()).resolves.toMatchObject({ flushed: 0 })
   })
 
   it('has books that agree with theirs', async () => {

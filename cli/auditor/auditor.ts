@@ -181,14 +181,17 @@ export class Auditor {
 
   /**
    * Sends what is queued, for one user or all, and waits for the verdicts, then for a limited time until the banks
-   * have accepted what follows. Returns how many users had something.
+   * have accepted what follows. Returns how many users had something, and how many orders to banks are left undone.
    */
-  async flush(user?: string): Promise<number> {
+  async flush(user?: string): Promise<{ flushed: number; undone: number }> {
     const { queues, outbox } = this.#parts
     const flushed = await queues.flush(user)
+    const open = (): object[] => [...outbox.openTransfers(), ...outbox.openRedemptions()]
+    // not those of payments that come meanwhile
+    const due = new Set(open())
     const settled = outbox.askBanks().then(() => outbox.settled())
     await atMost(bankLimitMs, settled)
-    return flushed
+    return { flushed, undone: open().filter(order => due.has(order)).length }
   }
 
   /**

@@ -1,4 +1,5 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
+import { exitCodes } from '../shared/errors.ts'
 import { type Json, type Output, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import { addBooks, addFrozen } from './books-commands.ts'
@@ -52,13 +53,18 @@ function addSubmit(auditor: Command): void {
     })
   auditor
     .command('flush [user]')
-    .description('send what is queued, of one user or of all, and wait for the verdicts')
+    .description(
+      'send what is queued, of one user or of all, and wait for the verdicts; exits with 1 if an order to a bank stays open',
+    )
     .examples('mupib auditor flush')
     .does(async (output, user: string | undefined) => {
       await withAuditor(output, async operations => {
-        output.result(await operations.flush(user), ({ flushed, outbox }) =>
+        const done = await operations.flush(user)
+        output.result(done, ({ flushed, outbox }) =>
           pairs([['users with something to send', flushed], ...outboxPairs(outbox)]),
         )
+        // whoever ends an auditor after its flush would lose what is open
+        if (done.undone > 0) process.exitCode = exitCodes.refused
       })
     })
 }

@@ -414,7 +414,7 @@ describe('money', () => {
     const user = await world.user(2)
     await world.buy(auditor, user, user.tokens)
     vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('refused', 'x'.repeat(300_000)))
-    await auditor.flush()
+    expect(await auditor.flush()).toEqual({ flushed: 1, undone: 1 })
     expect(auditor.outbox.status()).toMatchObject({ redemptions: { lastFailure: 'unreachable' } })
   })
 

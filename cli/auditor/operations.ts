@@ -92,8 +92,8 @@ export async function auditorOperations(auditor: Auditor) {
     purchases: async (since: number) => plain(newestPurchases(auditor, since)),
     purchase: async (digest: string) => plain(purchaseOf(auditor, checkDigest(digest))),
     flush: async (user?: string) => {
-      const flushed = await auditor.flush(user === undefined ? undefined : people.keyOf(user))
-      return { flushed, outbox: auditor.outbox.status() }
+      const done = await auditor.flush(user === undefined ? undefined : people.keyOf(user))
+      return { ...done, outbox: auditor.outbox.status() }
     },
     blocks: async (user?: string) =>
       selected(user).flatMap(([name, state]) => reports.blocksJson(auditor, name, state)),

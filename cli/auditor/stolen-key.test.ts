@@ -322,7 +322,10 @@ it('tells its operator of a frozen transfer, and pays it when told to', async ()
   const typed = async (...words: string[]) => (await run('auditor', ...words, '--no-json', '--dir', dir)).output
   expect(await typed('status')).toMatch(/^open transfers +1 \(.*1 frozen: see "mupib auditor frozen list"\)$/m)
   expect(await typed('frozen', 'list')).toMatch(new RegExp(`^${digest} +vendor-1 +10 +2$`, 'm'))
+  const flush = async () => (await run('auditor', 'flush', '--dir', dir)).exitCode
+  expect(await flush()).toBe(1)
   expect(await typed('frozen', 'pay', digest)).toMatch(/^released/)
+  expect(await flush()).toBe(0)
   expect(await typed('flush')).toMatch(/^open transfers +0$/m)
   expect(received()).toBe(10n)
 })
