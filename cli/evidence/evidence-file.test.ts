@@ -133,7 +133,10 @@ describe('evidence', () => {
       ] as const) {
         fs.mkdirSync(path.join(dir, 'validators', name), { recursive: true })
         fs.writeFileSync(path.join(dir, 'validators', name, 'run.json'), JSON.stringify({ pid: process.pid, http }))
-        expect((await listEvidence({ dir })).flatMap(({ kind, proved }) => (proved ? [] : kind))).toEqual(expected)
+        const gaps: string[] = []
+        const items = await listEvidence({ dir, onGap: note => gaps.push(note) })
+        expect(items.flatMap(({ kind, proved }) => (proved ? [] : kind))).toEqual(expected)
+        expect(gaps).toEqual([expect.stringContaining(`${name.slice(1)} of 4 validators were asked`)])
       }
       fs.rmSync(path.join(dir, 'validators'), { recursive: true })
       const write = (content: unknown): void => fs.writeFileSync(file, JSON.stringify(content, undefined, 2))

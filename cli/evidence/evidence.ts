@@ -108,11 +108,15 @@ function firstOf<T>(list: T[], { onGap }: AskedForEvidence): T[] {
 }
 
 /** Returns what each reachable validator has kept. Throws `unreachable` if there are none. */
-async function keptByValidators(asked: AskedForEvidence, network: Digest): Promise<object[][]> {
+async function keptByValidators(asked: AskedForEvidence, genesis: Genesis): Promise<object[][]> {
+  const [addresses, network] = [addressesOf(asked), genesisHash(genesis)]
+  // a validator that was stopped has no address
+  if (asked.http === undefined && addresses.length < genesis.validators.length)
+    asked.onGap?.(`evidence may be missing: ${addresses.length} of ${genesis.validators.length} validators were asked`)
   // one that is named gets all the time that a long list takes
   const limits = { replyBytesMax: replyBytes.long, ...(asked.http === undefined && { limitMs: silentMs }) }
   const answers = await Promise.allSettled(
-    addressesOf(asked).map(http => readPage<KeptByValidator[]>(http, '/evidence', limits)),
+    addresses.map(http => readPage<KeptByValidator[]>(http, '/evidence', limits)),
   )
   const lists = answered(answers, asked)
   const failed = answers.find(answer => answer.status === 'rejected')
@@ -150,10 +154,7 @@ async function foundByAuditors(asked: AskedForEvidence, genesis: Genesis): Promi
 
 async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<Piece[]> {
   const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
-  const [kept, found] = await Promise.all([
-    keptByValidators(asked, genesisHash(genesis)),
-    foundByAuditors(asked, genesis),
-  ])
+  const [kept, found] = await Promise.all([keptByValidators(asked, genesis), foundByAuditors(asked, genesis)])
   const weighAll = (files: readonly object[]): [Digest, Piece][] =>
     files.flatMap(file => weigh(file, genesis)).map(piece => [piece.item.id, piece])
   const told = kept.map(files => new Map(weighAll(files)))
