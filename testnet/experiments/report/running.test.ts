@@ -1,12 +1,16 @@
 // A network's past, as its logs have it: what was final when, who was down, who caught up, and what is wrong.
+
+import { once } from 'node:events'
 import * as fs from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createNetwork, validatorNames } from '../../network/create.ts'
 import type { NetworkFiles } from '../../network/folders.ts'
 import { buildReport } from './build.ts'
-import { runningNetwork } from './running.ts'
+import { blocksOf, runningNetwork } from './running.ts'
 
 let home: string
 let network: NetworkFiles
@@ -95,4 +99,21 @@ test('a split, a validator that lies and a bug are told', async () => {
 test('a network that never ran has nothing to report', async () => {
   for (const { logFile } of network.validators) fs.rmSync(logFile, { force: true })
   await expect(runningNetwork(network)).rejects.toMatchObject({ code: 'not_found' })
+})
+
+const digest = '0'.repeat(64)
+const roots = { digest, parent: digest, outcome: digest, verdictRoot: digest, stateRoot: digest }
+const listed = { height: 1, view: 1, time: instant(0), records: [digest], ...roots }
+
+test.for([
+  ['full pages without end', Array(100).fill(listed), 20_000],
+  ['things that are no blocks', [listed, null], 0],
+  ['a time that is none', [{ ...listed, time: 'never' }], 0],
+] as const)('a validator that lists %s neither holds up nor breaks the report', async ([, page, count]) => {
+  const text = JSON.stringify(page)
+  const server = createServer((_, response) => response.end(text)).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close().closeAllConnections())
+  await once(server, 'listening')
+  const http = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  expect(await blocksOf({ name: 'v1', state: 'voting', http, height: 1 })).toHaveLength(count)
 })

@@ -2,7 +2,8 @@
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { getJson } from '../../../cli/shared/exchange.ts'
+import * as z from 'zod'
+import { readPage } from '../../../cli/shared/http.ts'
 import { readGenesis } from '../../../node/config.ts'
 import type { ListedBlock } from '../../../node/monitoring/http.ts'
 import { networkLimits } from '../../../node/p2p/limits.ts'
@@ -14,8 +15,8 @@ import type { EngineRun } from '../engine.ts'
 import type { HistoryEvent, Seen } from '../history.ts'
 import { type Manifest, manifestSchema } from '../manifest.ts'
 
-/** Milliseconds that a validator gets for a page of blocks. */
-const answerLimitMs = 5_000
+/** Milliseconds that a validator gets for all pages of blocks. */
+const answersLimitMs = 20_000
 /** Blocks on a page, and pages that are read of each validator: the newest blocks. */
 const pageBlocks = 100
 const pagesMax = 200
@@ -44,20 +45,27 @@ function logOf({ logFile }: Actor): LogLine[] {
     })
 }
 
-/** The newest blocks that a validator holds, lowest first; empty if it does not answer. */
-async function blocksOf({ http, height }: ActorStatus): Promise<ListedBlock[]> {
+const hex = z.string().regex(/^[0-9a-f]{64}$/)
+const roots = { digest: hex, parent: hex, outcome: hex, verdictRoot: hex, stateRoot: hex }
+const pageSchema = z
+  .array(z.object({ height: z.int(), view: z.int(), time: z.iso.datetime(), records: z.array(hex), ...roots }))
+  .max(pageBlocks)
+
+/** The newest blocks that a validator holds, lowest first, as far as it answers in time and with blocks. */
+export async function blocksOf({ http, height }: ActorStatus): Promise<ListedBlock[]> {
   if (http === undefined || typeof height !== 'number') return []
   const blocks: ListedBlock[] = []
+  const first = Math.max(1, height - pageBlocks * pagesMax + 1)
+  const limits = { signal: AbortSignal.timeout(answersLimitMs) }
   try {
-    for (let from = Math.max(1, height - pageBlocks * pagesMax); ; ) {
-      const page = await getJson<ListedBlock[]>(`/blocks?from=${from}&limit=${pageBlocks}`, http, answerLimitMs)
-      blocks.push(...page)
-      if (page.length < pageBlocks) return blocks
-      from = page.at(-1)!.height + 1
+    for (let read = 0; read < pagesMax && blocks.length === read * pageBlocks; read++) {
+      const page = await readPage(http, `/blocks?from=${first + blocks.length}&limit=${pageBlocks}`, limits)
+      blocks.push(...pageSchema.parse(page))
     }
   } catch {
-    return blocks
+    // its log tells the rest
   }
+  return blocks
 }
 
 const lives: Readonly<Record<string, Extract<Seen, { type: 'life' }>['state']>> = {
