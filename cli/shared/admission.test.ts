@@ -264,6 +264,19 @@ describe('a service', () => {
     await Promise.all(strangers)
   })
 
+  it('does nothing for a caller that has hung up while it waited for its turn', async () => {
+    vi.useFakeTimers({ toFake: ['performance'] })
+    onTestFinished(() => void vi.useRealTimers())
+    await expect(ask(mallory, 'POST', '/toil/handler', {}, 20_000)).rejects.toThrow('in vain')
+    const arrived = once(server.server, 'request')
+    const lost = recorded(mallory, 'POST', '/slow')().catch(() => {})
+    const [{ socket }] = await arrived
+    await Promise.all([once(socket.destroy(), 'close'), lost])
+    vi.advanceTimersByTime(5_000)
+    await ask(mallory, 'POST', '/notes', {}, 20_000)
+    expect(scans).toEqual([])
+  })
+
   it.each([
     ['by the estimate of its route', ['/proofs', '/proofs']],
     ['in a handler that has no estimate', ['/toil/handler']],

@@ -1,7 +1,6 @@
 // Decides from a request's headers, before its body is read, who may call a service and how much.
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { connectionsMax } from '../../node/connections-max.ts'
 import { TurnOfEach } from '../../node/turn.ts'
@@ -10,9 +9,10 @@ import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Role } from '../../proto/records.ts'
 import { parseBounded } from './bounded-json.ts'
+import { BudgetQueue } from './fair-queue.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { Refusals } from './refusals.ts'
-import { Budget, SharedClock, Shares, Stopwatch } from './shares.ts'
+import { SharedClock, Shares, Stopwatch } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
 
 /**
@@ -89,8 +89,8 @@ export class Admission {
   readonly #identity: Identity
   readonly #checks: CertificateChecks
   readonly #protect: (socket: FastifyRequest['socket']) => () => void
-  readonly #work = new Budget(capacity.work, capacity.workMemoryMs)
-  readonly #strangersWork = new Budget(capacity.strangersWork, capacity.workMemoryMs)
+  readonly #work = new BudgetQueue(capacity.work, capacity.workMemoryMs)
+  readonly #strangersWork = new BudgetQueue(capacity.strangersWork, capacity.workMemoryMs)
   /** Most of them are long polls. Their connections are protected, so they must leave room for new ones. */
   readonly #openRequests = new Shares(connectionsMax() / 2, modest.requests)
   readonly #bodyBytes = new Shares(capacity.bodyBytes, modest.bodyBytes)
@@ -247,7 +247,7 @@ export class Admission {
     return bytesEqual(facts.publicKey, this.#identity.key.publicKey)
   }
 
-  #budgetOf({ caller }: FastifyRequest): Budget {
+  #budgetOf({ caller }: FastifyRequest): BudgetQueue {
     return caller ? this.#work : this.#strangersWork
   }
 
@@ -262,12 +262,7 @@ export class Admission {
     name = nameOf(request),
   ): Promise<void> {
     this.#stopwatch.stop()
-    for (;;) {
-      const waitMs = budget.spend(name, units, performance.now())
-      if (waitMs === 0) break
-      await pause(waitMs, undefined, { ref: false })
-      if (request.raw.socket.destroyed) throw hungUp()
-    }
+    if (!budget.trySpend(name, units)) await waitIn(budget, name, units, request.raw.socket)
     const paid = (this.#paid.get(request) ?? 0) + units
     this.#stopwatch.start(ms => {
       // the budget has forgotten a part of the advance meanwhile
@@ -298,6 +293,22 @@ export class Admission {
       void Promise.resolve(this.#handlers.get(request)).then(release, release)
     })
   }
+}
+
+/** Waits until a caller has spent its units. Throws `stopped` if it hangs up before. */
+function waitIn(budget: BudgetQueue, caller: string, units: number, socket: Socket): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (socket.destroyed) throw hungUp()
+    const giveUp = (): void => {
+      leave()
+      reject(hungUp())
+    }
+    const leave = budget.join(caller, units, () => {
+      socket.off('close', giveUp)
+      resolve()
+    })
+    socket.once('close', giveUp)
+  })
 }
 
 async function readBody(request: FastifyRequest, payload: IncomingMessage): Promise<Buffer> {

@@ -44,9 +44,10 @@ const agingShare = 1 / 1_000
  * the largest share.
  */
 export class Budget {
+  /** Usage decays in steps of so many milliseconds. */
+  readonly agingMs: number
   readonly #total: number
   readonly #memoryMs: number
-  readonly #agingMs: number
   readonly #spent = new Map<string, number>()
   #sum = 0
   #agedAt = 0
@@ -55,18 +56,23 @@ export class Budget {
   constructor(unitsPerSecond: number, memoryMs: number) {
     this.#total = (unitsPerSecond * memoryMs) / 1000
     this.#memoryMs = memoryMs
-    this.#agingMs = Math.max(agingMsMin, memoryMs * agingShare)
+    this.agingMs = Math.max(agingMsMin, memoryMs * agingShare)
   }
 
   /** Spends units and returns 0, or spends nothing and returns the milliseconds until the caller may try again. */
   spend(caller: string, units: number, now: number): number {
+    const waitMs = this.waitMs(caller, now)
+    if (waitMs === 0) this.charge(caller, units, now)
+    return waitMs
+  }
+
+  /** Returns the milliseconds until a caller is within its share, if nobody spends meanwhile. */
+  waitMs(caller: string, now: number): number {
     this.#age(now)
     const own = this.#spent.get(caller) ?? 0
     const others = this.#sum - this.#counted(own)
     const excess = (2 * own + others) / this.#total
-    if (excess > 1) return Math.max(this.#agingMs, Math.ceil(this.#memoryMs * Math.log(excess)))
-    this.charge(caller, units, now)
-    return 0
+    return excess > 1 ? Math.max(this.agingMs, Math.ceil(this.#memoryMs * Math.log(excess))) : 0
   }
 
   /** Counts units that a caller has used already, within its share or not. */
@@ -84,7 +90,7 @@ export class Budget {
   }
 
   #age(now: number): void {
-    if (now - this.#agedAt < this.#agingMs) return
+    if (now - this.#agedAt < this.agingMs) return
     const kept = Math.exp((this.#agedAt - now) / this.#memoryMs)
     this.#agedAt = now
     this.#sum = 0
