@@ -33,6 +33,8 @@ export const channelLimits = {
    * a second.
    */
   turnLocks: { xor: 256, schnorr: 64, bls: 4 },
+  /** Limits `lockBatch`. Locks that wait are checked out of turn, in all channels at once if those end together. */
+  waitingLocks: { xor: 256, schnorr: 64, bls: 1 },
   /** Channels in one page of a relay's news, not counting the rest of the last block. */
   newsChannels: 256,
   /** Proofs of a page that are checked without a pause. A flooded till may pause for long, so it must not do so after each. */

@@ -261,6 +261,12 @@ describe('a channel over streams', () => {
     expect((await world.vendor.progress(world.channel))!.checked).toBe(16)
   })
 
+  it('lets no slow lock wait, since it would be checked out of turn', async () => {
+    const world = await ready({ lockBatch: 64, lockWaitMs: 3_600_000 }, 1, 'bls')
+    await world.pay(1)
+    expect((await world.vendor.progress(world.channel))!.checked).toBe(1)
+  })
+
   it('hears of the ledger and stops while its client has to rest, and checks nothing that waits then', async () => {
     const pace = new Pace()
     const world = await ready({ pace }, 8)

@@ -66,23 +66,28 @@ async function takeTurns(pace: Pace, customer: string, workMs: number, count: nu
   }
 }
 
-it('a modest client is next, however many channels and keys a crowd has', async () => {
+it('a modest client is next or next but one, however many channels and keys a crowd has', async () => {
   const [pace, done] = [new Pace(), [] as string[]]
   const crowd = Array.from({ length: 80 }, (_, at) => takeTurns(pace, `eve ${at % 8}`, 400, 1, done))
   await Promise.all(crowd.slice(0, 32))
   for (let payment = 0; payment < 10; payment++) {
     const before = done.length
     await takeTurns(pace, 'alice', 1, 1, done)
-    expect(done.slice(before)).toEqual(['alice'])
+    expect(done.length - before).toBeLessThanOrEqual(2)
     await new Promise(resolve => setImmediate(resolve))
   }
   expect(done.length).toBeLessThan(80)
   await Promise.all(crowd)
 })
 
-it('a newcomer cannot make up for all the work that others have had', async () => {
+it.for([
+  ['a newcomer cannot make up for all the work that others have had', 400],
+  ['a client whose work nobody counts starves nobody', 0],
+] as const)('%s', async ([, workMs]) => {
   const [pace, done] = [new Pace(), [] as string[]]
   await takeTurns(pace, 'alice', 400, 50, [])
-  await Promise.all([takeTurns(pace, 'eve', 400, 10, done), takeTurns(pace, 'alice', 400, 1, done)])
-  expect(done.indexOf('alice')).toBe(4)
+  const eves = Array.from({ length: 2 }, () => takeTurns(pace, 'eve', workMs, 40, done))
+  await Promise.all([...eves, takeTurns(pace, 'alice', 400, 40, done)])
+  const ofAlice = done.slice(0, 40).filter(name => name === 'alice')
+  expect(ofAlice.length).toBeGreaterThanOrEqual(workMs > 0 ? 16 : 9)
 })

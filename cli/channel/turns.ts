@@ -1,9 +1,8 @@
 // Handles events in turns. Everything that arrives during one turn makes up the next, so one check and one synced
 // write serve all of it.
 import { setTimeout as pause } from 'node:timers/promises'
-import { createLru } from '../../node/lru.ts'
-import { networkLimits } from '../../node/p2p/limits.ts'
 import { TimeShares } from '../../node/p2p/time-shares.ts'
+import { FairOrder } from '../shared/fair-queue.ts'
 
 /** How long somebody counts as a customer after it was last served, in milliseconds. */
 const presentMs = 10_000
@@ -13,11 +12,12 @@ const longMs = 50
 /** So these count even for a client that is alone, which then gets three times its share. */
 const aloneFactor = 1 / 3
 
-/**
- * How much work a customer can save up by asking for little, in milliseconds. It is more than the longest turn, so that
- * a modest customer is always next.
- */
+/** More than the longest turn, in milliseconds. */
 const creditMs = 1_000
+/** What a turn costs in the order besides its steps: reading frames, a write, a round of the event loop. */
+const turnMsLeast = 1
+/** One of so many turns goes to whoever has waited longest, so work that nobody has counted cannot starve anybody. */
+const oldestEvery = 4
 
 /**
  * Lets channels take turns with each other and with everything else in the process. Turns alone would not be fair: one
@@ -27,9 +27,8 @@ export class Pace {
   readonly #shares = new TimeShares()
   /** What lets each waiting channel go on, with its customer, in the order of arrival. */
   readonly #waiting = new Map<() => void, string>()
-  readonly #workMs = createLru<string, number>(networkLimits.penaltyPeers)
-  /** The most work that a customer had had when its turn came. */
-  #levelMs = 0
+  readonly #order = new FairOrder(creditMs)
+  #turns = 0
   #serving: NodeJS.Immediate | undefined
   #latest: { readonly customer: string; readonly at: number } | undefined
   #sharedUntil = Number.NEGATIVE_INFINITY
@@ -39,7 +38,7 @@ export class Pace {
     const [latest, at] = [this.#latest, performance.now()]
     if (latest && latest.customer !== customer) this.#sharedUntil = latest.at + presentMs
     this.#latest = { customer, at }
-    this.#workMs.set(customer, this.#workOf(customer) + workMs)
+    this.#order.charge(customer, workMs)
     if (at < this.#sharedUntil) this.#shares.charge(customer, workMs)
     else if (workMs > longMs) this.#shares.charge(customer, workMs * aloneFactor)
   }
@@ -50,10 +49,7 @@ export class Pace {
     if (waitMs > 0) await pause(waitMs, undefined, { signal }).catch(() => {})
   }
 
-  /**
-   * Waits for a turn, or for the signal. The customer that has had the least work comes first (start-time fair queuing,
-   * Goyal et al. 1996), so more channels gain it nothing.
-   */
+  /** Waits for a turn, or for the signal. The customer that has had the least work comes first. */
   next(customer: string, signal?: AbortSignal): Promise<void> {
     // not `unlessAborted`, which costs too much for every payment
     return new Promise(resolve => {
@@ -65,24 +61,28 @@ export class Pace {
       }
       signal?.addEventListener('abort', go)
       this.#waiting.set(go, customer)
+      this.#order.charge(customer, turnMsLeast)
       this.#serving ??= setImmediate(() => this.#serve())
     })
   }
 
-  #workOf(customer: string): number {
-    return Math.max(this.#levelMs - creditMs, this.#workMs.get(customer) ?? 0)
-  }
-
   /** Gives one turn in each round of the event loop. */
   #serve(): void {
+    this.#turns += 1
+    const [oldest] = this.#waiting.keys()
+    const go = this.#turns % oldestEvery === 0 ? oldest : this.#leastServed()
+    go?.()
+    this.#serving = this.#waiting.size > 0 ? setImmediate(() => this.#serve()) : undefined
+  }
+
+  #leastServed(): (() => void) | undefined {
     let [first, leastMs]: [(() => void) | undefined, number] = [undefined, Number.POSITIVE_INFINITY]
     for (const [go, customer] of this.#waiting) {
-      const workMs = this.#workOf(customer)
+      const workMs = this.#order.workOf(customer)
       if (workMs < leastMs) [first, leastMs] = [go, workMs]
     }
-    if (first) this.#levelMs = Math.max(this.#levelMs, leastMs)
-    first?.()
-    this.#serving = this.#waiting.size > 0 ? setImmediate(() => this.#serve()) : undefined
+    if (first) this.#order.begin(this.#waiting.get(first)!)
+    return first
   }
 }
 

@@ -73,6 +73,9 @@ interface Input {
   readonly message: ClientMessage | Extract<VendorEvent, { type: 'locks_due' | 'end' | 'ledger' }>
 }
 
+const isUrgent = (input: Input): input is Input & { readonly message: { readonly type: 'ledger' | 'end' } } =>
+  input.message.type === 'ledger' || input.message.type === 'end'
+
 /** One channel of a vendor. */
 class VendorChannel {
   readonly #options: ChannelVendorOptions
@@ -101,8 +104,8 @@ class VendorChannel {
     const locksMax = channelLimits.turnLocks[terms.suite]
     this.#turns = new Turns(locksMax, async inputs => {
       try {
-        const link = inputs[0]?.link
-        if (link) {
+        const link = inputs.find(input => input.link)?.link
+        if (link && !inputs.some(isUrgent)) {
           const { signal } = this.#waking
           await pace.rest(link.peerId, signal)
           await pace.next(link.peerId, signal)
@@ -121,7 +124,7 @@ class VendorChannel {
       channel,
       key,
       verifier,
-      lockBatch: Math.min(lockBatch, channelLimits.lockBatch, locksMax),
+      lockBatch: Math.min(lockBatch, channelLimits.waitingLocks[terms.suite]),
       expiryMarginMs: channelLimits.expiryMarginMs,
       paymentAt: index => this.#recent.get(index) ?? store.payment(channel, index),
     }
@@ -142,17 +145,16 @@ class VendorChannel {
   }
 
   push(input: Input): Promise<void> {
-    const { link, message } = input
+    const { link } = input
     // once the channel has stopped, nothing would pace its client
     if (link && this.#waking.signal.aborted) return link.close()
-    const isUrgent = message.type === 'ledger' || message.type === 'end'
-    if (isUrgent) {
+    if (isUrgent(input)) {
       // handling it twice changes nothing
-      if (message.type === 'end' || message.state !== 'open') this.#ending.push(message)
+      if (input.message.type === 'end' || input.message.state !== 'open') this.#ending.push(input.message)
       this.#waking.abort()
       this.#waking = new AbortController()
     }
-    return this.#turns.push(input, isUrgent)
+    return this.#turns.push(input, isUrgent(input))
   }
 
   async stop(): Promise<void> {

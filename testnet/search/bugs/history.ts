@@ -12,8 +12,8 @@ export const formerBugs: readonly PlantedBug[] = [
     'a till contests a close only when the channel has its turn, after all that came before',
     change(
       'cli/channel/turns.ts',
-      'const workMs = this.#workOf(customer)',
-      'const workMs = BUG ? 0 : this.#workOf(customer)',
+      'const workMs = this.#order.workOf(customer)',
+      'const workMs = BUG ? 0 : this.#order.workOf(customer)',
     ),
     change(
       'cli/channel/vendor.ts',
