@@ -82,7 +82,7 @@ export class HeightQuestion extends Question<number> {
 export interface ReportedHeads {
   /** The highest that f+1 of them agree on. */
   readonly confirmed: SequenceHead
-  /** Higher ones that fewer report, highest first. None if a quorum agrees. */
+  /** Higher ones that fewer report, highest first. */
   readonly claimed: readonly SequenceHead[]
 }
 
