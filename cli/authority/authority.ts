@@ -5,6 +5,7 @@ import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readIdentity } from '../../node/config.ts'
 import { makeFolder } from '../../node/storage/folders.ts'
+import { bytesEqual } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -51,7 +52,7 @@ export async function revoke(
   asking: Asking,
   named: string,
   reason: string,
-): Promise<Decided & { readonly certificate: string; readonly reason: string }> {
+): Promise<Decided & Readonly<Record<'name' | 'role' | 'certificate' | 'reason', string>>> {
   const home = openAuthorityHome(asking)
   if (Buffer.byteLength(reason) > limits.reasonBytes || /\p{Cc}/u.test(reason))
     throw new MupibError('usage', `a reason is at most ${limits.reasonBytes} bytes, without control characters`)
@@ -73,7 +74,7 @@ export async function revoke(
     const decision = await revokeOne(fingerprint)
     // one may have been issued meanwhile; from now on none is
     await revokeOthers()
-    return { certificate: fingerprint, reason, ...decided(decision) }
+    return { name: found.name, role: found.role, certificate: fingerprint, reason, ...decided(decision) }
   })
 }
 
@@ -91,7 +92,7 @@ export async function admit(
   asking: Asking,
   file: string,
   options: AdmitOptions,
-): Promise<Decided & { readonly name: string; readonly role: string; readonly certificate: string }> {
+): Promise<Decided & Readonly<Record<'name' | 'role' | 'certificate', string>> & Afterwards> {
   const home = openAuthorityHome(asking)
   const certificate = readCertificate(file)
   checkIssued(home, certificate, file)
@@ -111,8 +112,23 @@ export async function admit(
     const tokenValue = readTokenValue(memberRole, options.tokenValue ?? before?.tokenValue.toString())
     return decide(admission(certificate, memberRole, tokenValue))
   })
-  return { name, role, certificate: certificate.facts.fingerprint, ...decided(decision) }
+  const revoked = new Set(revokedCertificates(home))
+  const valid = oneOfEachKey(memberNamed(home, name).certificates)
+    .filter(({ facts }) => !bytesEqual(facts.publicKey, certificate.facts.publicKey))
+    .filter(({ facts }) => !admittedFor(home, facts.publicKey).some(other => revoked.has(other.facts.fingerprint)))
+    .map(({ facts }) => facts.fingerprint)
+  return { name, role, certificate: certificate.facts.fingerprint, ...decided(decision), ...revoking(valid) }
 }
+
+interface Afterwards {
+  readonly afterwards?: string
+}
+
+/** Tells how to revoke the keys that a new one replaces: they are valid until then. */
+const revoking = (certificates: readonly string[]): Afterwards =>
+  certificates.length === 0
+    ? {}
+    : { afterwards: certificates.map(each => `mupib authority revoke ${each} --reason "key replaced"`).join('; ') }
 
 function admission(certificate: Certificate, role: 'bank' | 'auditor', tokenValue: bigint): Request {
   const { name, facts, der } = certificate
@@ -178,13 +194,15 @@ function checkUnrevoked(home: AuthorityHome, role: Role, name: string, key: Uint
 }
 
 /** A renewal may replace the member's certificate, and no other file. Throws `usage`, `bad_certificate`. */
-function checkPlaceFor(name: string, file: string): void {
+function checkPlaceFor(name: string, file: string, key?: Uint8Array): void {
   const hint = 'name another file with --out'
   if (!statOf(dirname(file))?.isDirectory())
     throw new MupibError('usage', `there is no folder ${dirname(file)}`, { hint })
   const there = statOf(file) && readCertificate(file)
   if (there && (there.name !== name || there.role === 'user'))
     throw new MupibError('usage', `${file} is not the certificate of ${name}`, { hint })
+  if (there && key && !bytesEqual(there.facts.publicKey, key))
+    throw new MupibError('usage', `${file} is for another key than the one that ${name} has now`, { hint })
 }
 
 export interface RenewOptions {
@@ -215,6 +233,7 @@ export async function renew(
   const decision = await withLedger(home, asking, 'membership', async decide => {
     const { role, tokenValue, certificates } = memberNamed(home, name)
     const earlier = certificates.at(-1)!
+    if (options.out !== undefined) checkPlaceFor(name, options.out, earlier.facts.publicKey)
     const ofKey = admittedFor(home, earlier.facts.publicKey)
     checkUnrevoked(home, role, name, earlier.facts.publicKey)
     const now = Date.now()
@@ -323,9 +342,6 @@ export async function issue(
   const files = new Map(replaced.map(earlier => [earlier.certificate, earlier.file]))
   // also those that have expired: evidence that their keys sign counts until they are revoked
   const alive = [...files.keys()].filter(({ facts }) => !revoked.has(facts.fingerprint))
-  const valid = oneOfEachKey(alive).map(
-    earlier => `mupib authority revoke ${files.get(earlier)} --reason "key replaced"`,
-  )
   return {
     name,
     role,
@@ -333,6 +349,6 @@ export async function issue(
     file: certificateFile,
     ...(publicKey === undefined ? { key: keyFile } : {}),
     ...(publicKey === undefined && given ? { note: 'the key is not new: it was in the folder already' } : {}),
-    ...(valid.length > 0 ? { afterwards: valid.join(' && ') } : {}),
+    ...revoking(oneOfEachKey(alive).map(earlier => files.get(earlier)!)),
   }
 }

@@ -402,3 +402,36 @@ it('revokes a second certificate although validators still name the head before 
   await revoke(asking, 'alice', 'stolen')
   expect(certificates.map(({ fingerprint }) => membersOn(net).isDead(fingerprint))).toEqual([true, true])
 })
+
+it('takes no name for the working key while another one waits to be admitted, or a user has that name', async () => {
+  const { net, asking, issued } = await start()
+  const working = net.genesis.members.find(({ name }) => name === 'auditor')!.certificate.fingerprint
+  await issued('auditor', 'auditor', keyOf('leaked').publicKey)
+  await issued('auditor', 'user', userKey('namesake').publicKey)
+  const hint = new RegExp(`${working} \\(auditor, from .*pem \\(auditor, not admitted, .*pem \\(user, `)
+  await expect(revoke(asking, 'auditor', 'leaked')).rejects.toMatchObject({ hint: expect.stringMatching(hint) })
+  expect(await revoke(asking, working, 'stolen')).toMatchObject({ name: 'auditor', role: 'auditor' })
+})
+
+it("says that a member's former key is valid until it is revoked, and renews only the present one", async () => {
+  const { net, asking, issued } = await start()
+  const first = net.genesis.members.find(({ name }) => name === 'auditor')!.certificate.fingerprint
+  const second = await issued('auditor', 'auditor', keyOf('second key').publicKey)
+  await expect(renew(asking, 'auditor', { days: 1, out: second.file })).rejects.toThrow('is for another key')
+  expect((await admit(asking, second.file, {})).afterwards).toContain(`revoke ${first} `)
+  await revoke(asking, first, 'replaced')
+  const third = await issued('auditor', 'auditor', keyOf('third key').publicKey)
+  const { afterwards } = await admit(asking, third.file, {})
+  expect(afterwards).toBe(`mupib authority revoke ${second.fingerprint} --reason "key replaced"`)
+})
+
+it('says how to replace a damaged record of its register, and that works', async () => {
+  const { folder, asking } = await start()
+  await end(asking, 'auditor')
+  const file = path.join(folder, 'records', 'membership-1.json')
+  fs.writeFileSync(file, '')
+  const refusal = { message: expect.stringContaining(file), hint: expect.stringContaining('delete that file') }
+  await expect(revoke(asking, 'bank', 'stolen')).rejects.toMatchObject(refusal)
+  fs.rmSync(file)
+  await revoke(asking, 'bank', 'stolen')
+})

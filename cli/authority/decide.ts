@@ -55,7 +55,7 @@ async function within<T>(client: LedgerClient, limitMs: number, work: () => Prom
   throw new MupibError(
     'timeout',
     `the ledger did not decide within ${limitMs / 1_000} s (${connectedValidators(client)} validators are connected)`,
-    { hint: 'the record is kept: the same command, repeated, goes on with it' },
+    { hint: 'repeat the same command: it goes on with what was signed, and does the rest' },
   )
 }
 
@@ -167,7 +167,10 @@ async function finishLeft(
   const left = readPending(home, kind)
   if (!left) return undefined
   const { record, digest } = left.signed
-  progress(`goes on with ${record.kind} ${record.number}, which was signed earlier and is not known as decided`)
+  const what = record.kind === 'membership' ? `${record.action} ${record.name}` : record.certificate
+  progress(
+    `goes on with ${record.kind} ${record.number} (${what}), which was signed earlier and is not known as decided`,
+  )
   // in this order, or the record could become final in between and be taken for its own rival
   const head = await client.sequenceHead(record.kind)
   const answer = await client.lookUp(digest)

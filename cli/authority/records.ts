@@ -105,8 +105,16 @@ export function decidedNumbers(home: AuthorityHome, kind: AuthorityRecord['kind'
   return numbers.sort((a, b) => a - b)
 }
 
-export const decidedRecord = (home: AuthorityHome, kind: AuthorityRecord['kind'], number: number): KeptRecord =>
-  readKept(home, join(decidedFolder(home), `${kind}-${number}.json`))
+/** Reads a record of the register. Throws `bad_input` if it is damaged. */
+export function decidedRecord(home: AuthorityHome, kind: AuthorityRecord['kind'], number: number): KeptRecord {
+  try {
+    return readKept(home, join(decidedFolder(home), `${kind}-${number}.json`))
+  } catch (cause) {
+    if (!(cause instanceof MupibError) || cause.code !== 'bad_input') throw cause
+    const hint = 'delete that file: "revoke", "admit", "renew" and "end" fetch it from the ledger again'
+    throw new MupibError('bad_input', cause.message, { hint, cause })
+  }
+}
 
 const decidedRecords = (home: AuthorityHome, kind: AuthorityRecord['kind']): KeptRecord[] =>
   decidedNumbers(home, kind).map(number => decidedRecord(home, kind, number))

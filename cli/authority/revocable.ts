@@ -4,12 +4,13 @@ import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { isName } from '../../proto/records.ts'
+import { isName, type Role } from '../../proto/records.ts'
+import { isoTime } from '../../proto/time.ts'
 import { statOf } from '../shared/files.ts'
 import { type AuthorityHome, checkIssued, readCertificate } from './home.ts'
 import { admittedFor, knownMembers } from './members.ts'
 import { readPending, revokedCertificates } from './records.ts'
-import { issuedFor, issuedTo, keysOf, personRoles } from './users.ts'
+import { issuedFor, issuedTo, personRoles } from './users.ts'
 
 /** Earlier versions gave users certificates for members' keys. Revoking one of those must not end the member's. */
 const admittedLike = (home: AuthorityHome, { role, name, facts }: Certificate): Certificate[] =>
@@ -35,7 +36,8 @@ const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text)
 
 /** Reads the certificate to revoke, if a file is meant. Refuses what a revocation cannot end, or must not. */
 export function givenByFile(home: AuthorityHome, named: string): Certificate | undefined {
-  if (home.genesis.validators.some(({ name }) => name === named)) throw validatorError(named)
+  const isValidator = home.genesis.validators.some(({ name }) => name === named)
+  if (isValidator) throw validatorError(named, issuedTo(home, 'user', named).at(-1)?.file)
   if (isFingerprint(named) || (isName(named) && !named.endsWith('.pem') && !statOf(named)?.isFile())) return undefined
   const certificate = readCertificate(named)
   checkIssued(home, certificate, named)
@@ -60,31 +62,40 @@ export function givenByName(home: AuthorityHome, named: string): Certificate {
       hint: 'name the certificate of a vendor or a user by its file',
     })
   }
-  const issued = personRoles.flatMap(role => issuedTo(home, role, named))
-  const certificates = all.filter(({ name }) => name === named)
-  const isMember = certificates.length > 0
-  if (keysOf(issued).length === 1 && !isMember) return issued[0]!.certificate
-  if (issued.length > 0)
-    throw new MupibError('usage', `${named} has had several keys`, {
-      hint: `name one by its ${isMember ? 'fingerprint or ' : ''}file: ${issued.map(({ file }) => file).join(', ')}`,
-    })
-  const newest = certificates.at(-1)
-  if (!newest)
-    throw new MupibError('not_found', `nobody is called ${named}`, { hint: 'name a certificate by its file' })
+  const admitted = all.filter(({ name }) => name === named)
+  const issued = issuedRoles
+    .flatMap(role => issuedTo(home, role, named))
+    .filter(({ certificate }) => !admitted.some(other => isSameKey(other, certificate)))
+    .sort((a, b) => a.certificate.facts.notBefore - b.certificate.facts.notBefore)
   // revoking any certificate revokes the key
-  if (certificates.every(({ facts }) => bytesEqual(facts.publicKey, newest.facts.publicKey))) return newest
-  const shown = oneOfEachKey(certificates).map(({ facts }) => facts.fingerprint)
-  throw new MupibError('usage', `${named} has had several keys`, {
-    hint: `name one by a fingerprint; from the first key to the present one: ${shown.join(', ')}`,
+  const keys = oneOfEachKey([...admitted, ...issued.map(({ certificate }) => certificate)])
+  if (!keys[0])
+    throw new MupibError('not_found', `nobody is called ${named}`, { hint: 'name a certificate by its file' })
+  if (keys.length === 1) return keys[0]
+  const shown = keys.map(certificate => {
+    const { role, facts } = certificate
+    const file = issued.find(other => other.certificate === certificate)?.file
+    const kind = file && !personRoles.includes(role) ? `${role}, not admitted` : role
+    return `${file ?? facts.fingerprint} (${kind}, from ${isoTime(facts.notBefore)})`
   })
+  throw new MupibError('usage', `${named} has had several keys`, { hint: `name one of these: ${shown.join(', ')}` })
 }
+
+const issuedRoles: readonly Role[] = ['bank', 'auditor', ...personRoles]
+
+const isSameKey = (a: Certificate, b: Certificate): boolean =>
+  a.role === b.role && bytesEqual(a.facts.publicKey, b.facts.publicKey)
 
 /** Returns the last certificate of each key, in the order of the keys. Revoking it revokes all of them. */
 export const oneOfEachKey = (certificates: readonly Certificate[]): Certificate[] => [
-  ...new Map(certificates.map(certificate => [toHex(certificate.facts.publicKey), certificate])).values(),
+  ...new Map(
+    certificates.map(certificate => [`${certificate.role} ${toHex(certificate.facts.publicKey)}`, certificate]),
+  ).values(),
 ]
 
-const validatorError = (name: string): MupibError =>
+const validatorError = (name: string, ofNamesake?: string): MupibError =>
   new MupibError('wrong_role', `${name} is a validator: genesis names its key, and no record can revoke that`, {
-    hint: 'stop it for good; the others go on without it (docs/operators.md, "A validator\'s key is stolen")',
+    hint: ofNamesake
+      ? `if you mean the user of that name, revoke ${ofNamesake}`
+      : 'stop it for good; the others go on without it (docs/operators.md, "A validator\'s key is stolen")',
   })
