@@ -23,7 +23,7 @@ import {
   encodeFetchResponse,
   type FetchRequest,
   type FetchResponse,
-} from '../proto/wire/codec.ts'
+} from '../proto/wire/validator-messages.ts'
 import { type AddressBook, openAddressBook } from './address-book.ts'
 import { codeOf, isDamage, isOfTheMoment, isSendersFault } from './faults.ts'
 import type { Taken } from './mempool/admission.ts'

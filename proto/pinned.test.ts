@@ -35,7 +35,7 @@ import {
   type TransactionVerdict,
   transactionLeafHash,
 } from './verdict.ts'
-import { encodeRecordAnswer } from './wire/codec.ts'
+import { encodeRecordAnswer } from './wire/client-messages.ts'
 
 const network = digestOfName('network')
 const networkBytes = bytesOfHex(network)

@@ -20,7 +20,7 @@ import {
 import { type AnswerOptions, createAnswer, digestOfName, paymentVerdict, testGenesis } from './testing/fixtures.ts'
 import { importOutsideNode } from './testing/outside-node.ts'
 import { encodeTransactionVerdict } from './verdict.ts'
-import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from './wire/codec.ts'
+import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from './wire/client-messages.ts'
 
 let genesis: Genesis
 let network: Digest

@@ -20,7 +20,7 @@ import {
   type TransactionVerdict,
   transactionLeafHash,
 } from './verdict.ts'
-import type { RecordAnswer } from './wire/codec.ts'
+import type { RecordAnswer } from './wire/client-messages.ts'
 
 export const proofFormat = 'mupib-proof/1'
 

@@ -9,7 +9,7 @@ import { type Genesis, genesisHash, validatorKeys } from '../../proto/genesis.ts
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecord, type Membership, type Revocation, recordKinds, type SignedRecord } from '../../proto/records.ts'
-import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/codec.ts'
+import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/client-messages.ts'
 import type { Members } from './members.ts'
 import { numberAt, put, putNumber } from './rows.ts'
 import { actorKey, actorPrefixes, actorRange } from './store-keys.ts'

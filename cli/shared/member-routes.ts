@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../proto/bytes.ts'
 import { limits } from '../../proto/limits.ts'
-import { encodeRecordAnswer } from '../../proto/wire/codec.ts'
+import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { authorityKinds, type MemberBook, pageMax } from './member-book.ts'
 import { anyHex, count, countText, list, object, route } from './schemas.ts'
 

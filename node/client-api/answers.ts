@@ -5,7 +5,7 @@ import { encodeHeader } from '../../proto/chain.ts'
 import { encodeFinality } from '../../proto/finality.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { merkleLevels, pathInLevels } from '../../proto/merkle.ts'
-import type { RecordAnswer } from '../../proto/wire/codec.ts'
+import type { RecordAnswer } from '../../proto/wire/client-messages.ts'
 import type { ChainStore, StoredAnswer, StoredBlock } from '../replica/chain-store.ts'
 
 type KeptAnswer = Pick<StoredAnswer, 'leaf' | 'transactions'>

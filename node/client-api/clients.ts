@@ -9,7 +9,7 @@ import {
   decodeClientFrame,
   encodeClientFrame,
   type ValidatorStatus,
-} from '../../proto/wire/codec.ts'
+} from '../../proto/wire/client-messages.ts'
 import { codeOf, isDamage, isSendersFault } from '../faults.ts'
 import { signingRoles } from '../ledger/admission.ts'
 import { headOf, sequenceOfSigner } from '../ledger/queries.ts'

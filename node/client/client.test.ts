@@ -11,7 +11,12 @@ import {
 } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decodeRecordVerdict, encodeRecordVerdict } from '../../proto/verdict.ts'
-import { type ClientFrame, type ClientMessage, encodeClientFrame, type RecordAnswer } from '../../proto/wire/codec.ts'
+import {
+  type ClientFrame,
+  type ClientMessage,
+  encodeClientFrame,
+  type RecordAnswer,
+} from '../../proto/wire/client-messages.ts'
 import { createHost } from '../p2p/host.ts'
 import { createSessionServer } from '../p2p/sessions.ts'
 import { createTestNetwork, type Script, seedOfName, type TestNetwork, type TestValidator } from '../testing/client.ts'

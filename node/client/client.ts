@@ -10,7 +10,7 @@ import { type SignatureCheck, type SigningKey, signingKeyFromSeed } from '../../
 import { peerIdOf } from '../../proto/peer-id.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { countedBytes, type RecordKind, type SignedRecord } from '../../proto/records.ts'
-import { type ClientFrame, encodeClientFrame, type RecordAnswer } from '../../proto/wire/codec.ts'
+import { type ClientFrame, encodeClientFrame, type RecordAnswer } from '../../proto/wire/client-messages.ts'
 import { type AddressBook, openAddressBook } from '../address-book.ts'
 import { createSignatureCheck } from '../checked-signatures.ts'
 import { systemRandom } from '../p2p/backoff.ts'

@@ -1,6 +1,6 @@
 // What one validator can make a follower keep. client.test.ts follows over real connections.
 import { expect, it, vi } from 'vitest'
-import type { ClientFrame } from '../../proto/wire/codec.ts'
+import type { ClientFrame } from '../../proto/wire/client-messages.ts'
 import { Following } from './following.ts'
 import type { RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'

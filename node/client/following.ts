@@ -4,7 +4,7 @@
 // ahead of them or of the follower is stopped, and following starts anew when its report is used up.
 import { MupibError } from '../../proto/errors.ts'
 import type { RecordKind } from '../../proto/records.ts'
-import { type ClientFrame, encodeClientFrame, type RecordAnswer } from '../../proto/wire/codec.ts'
+import { type ClientFrame, encodeClientFrame, type RecordAnswer } from '../../proto/wire/client-messages.ts'
 import type { Request, RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
 import type { FollowedBatch, VerifiedAnswer } from './types.ts'

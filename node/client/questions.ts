@@ -1,7 +1,7 @@
 // Questions to all validators. If no proof can settle them, f+1 equal answers do.
 import type { Digest } from '../../proto/hash.ts'
 import type { RecordKind } from '../../proto/records.ts'
-import { type ClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
+import { type ClientFrame, encodeClientFrame } from '../../proto/wire/client-messages.ts'
 import { nextPause, Question, type RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
 import type { SequenceHead, VerifiedAnswer } from './types.ts'

@@ -3,7 +3,7 @@
 // Only f+1 can say that nobody has them.
 import type { Digest } from '../../proto/hash.ts'
 import { decodeRecord } from '../../proto/records.ts'
-import { type ClientFrame, encodeClientFrame } from '../../proto/wire/codec.ts'
+import { type ClientFrame, encodeClientFrame } from '../../proto/wire/client-messages.ts'
 import { areOverdue, Question, type RequestContext } from './requests.ts'
 import type { ValidatorLink } from './validator-link.ts'
 

@@ -1,7 +1,7 @@
 // A client's open requests. A request has the same id at every validator, starts at each connected one, and starts
 // again at each that connects later, until it is settled.
 import type { Digest } from '../../proto/hash.ts'
-import type { ClientFrame, RecordAnswer } from '../../proto/wire/codec.ts'
+import type { ClientFrame, RecordAnswer } from '../../proto/wire/client-messages.ts'
 import { withResolvers } from '../with-resolvers.ts'
 import { clientSettings } from './settings.ts'
 import type { VerifiedAnswer } from './types.ts'

@@ -2,7 +2,7 @@
 import type { Digest } from '../../proto/hash.ts'
 import type { RecordKind, SignedRecord } from '../../proto/records.ts'
 import type { RecordVerdict, TransactionVerdict } from '../../proto/verdict.ts'
-import type { RecordAnswer } from '../../proto/wire/codec.ts'
+import type { RecordAnswer } from '../../proto/wire/client-messages.ts'
 
 /** A certified answer that the client has verified against genesis. */
 export interface VerifiedAnswer {

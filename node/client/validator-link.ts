@@ -1,7 +1,7 @@
 // One validator as a client sees it: a session that comes back by itself, and a bounded queue of frames towards it.
 
 import { limits } from '../../proto/limits.ts'
-import { type ClientFrame, decodeClientFrame } from '../../proto/wire/codec.ts'
+import { type ClientFrame, decodeClientFrame } from '../../proto/wire/client-messages.ts'
 import type { Host } from '../p2p/host.ts'
 import { type ClientSession, openSession } from '../p2p/sessions.ts'
 import { TimeShares } from '../p2p/time-shares.ts'

@@ -2,7 +2,8 @@
 // does this.
 import type { Machine } from '../../consensus/machine.ts'
 import type { CoreConfig, Restored } from '../../consensus/types.ts'
-import type { ClientMessage, FetchRequest, FetchResponse } from '../../proto/wire/codec.ts'
+import type { ClientMessage } from '../../proto/wire/client-messages.ts'
+import type { FetchRequest, FetchResponse } from '../../proto/wire/validator-messages.ts'
 
 /** May change the answer to a validator. */
 export type FetchAnswer = (request: FetchRequest, honest: FetchResponse, from: number) => FetchResponse

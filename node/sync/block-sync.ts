@@ -8,7 +8,7 @@ import { checkFinality, decodeFinality, type Finality } from '../../proto/finali
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type SignedRecord, verifyRecord } from '../../proto/records.ts'
-import type { FetchResponse } from '../../proto/wire/codec.ts'
+import type { FetchResponse } from '../../proto/wire/validator-messages.ts'
 import { createSignatureCheck } from '../checked-signatures.ts'
 import { codeOf, isSendersFault } from '../faults.ts'
 import { checkForm } from '../ledger/form.ts'

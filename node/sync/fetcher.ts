@@ -1,7 +1,7 @@
 // Fetches what this node lacks from any peer that has it: records by digest, blocks, certificates, votes by this
 // node's key, runs of final blocks. Each fetch goes round the peers without depending on one, until it succeeds or is
 // no longer wanted.
-import type { FetchRequest, FetchResponse } from '../../proto/wire/codec.ts'
+import type { FetchRequest, FetchResponse } from '../../proto/wire/validator-messages.ts'
 import { codeOf, isSendersFault } from '../faults.ts'
 
 export interface FetcherPorts {

@@ -12,7 +12,7 @@ import {
 import { MupibError } from '../../proto/errors.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { certify, digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
-import type { FetchResponse } from '../../proto/wire/codec.ts'
+import type { FetchResponse } from '../../proto/wire/validator-messages.ts'
 import { codeOf } from '../faults.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
 import { SignatureVerifier } from '../replica/signatures.ts'

@@ -12,7 +12,7 @@ import {
 import { encodeFinality } from '../../proto/finality.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import type { FetchRequest, FetchResponse, FinalBlockBytes } from '../../proto/wire/codec.ts'
+import type { FetchRequest, FetchResponse, FinalBlockBytes } from '../../proto/wire/validator-messages.ts'
 import type { ChainStore, StoredBlock } from '../replica/chain-store.ts'
 
 export interface ServePorts {

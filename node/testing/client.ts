@@ -27,7 +27,7 @@ import {
   encodeClientFrame,
   type RecordAnswer,
   type ValidatorStatus,
-} from '../../proto/wire/codec.ts'
+} from '../../proto/wire/client-messages.ts'
 import { examine } from '../ledger/admission.ts'
 import { executeBlock } from '../ledger/execute.ts'
 import { MapDraft } from '../ledger/map-draft.ts'

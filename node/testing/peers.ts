@@ -11,20 +11,18 @@ import {
 } from '../../proto/chain.ts'
 import { limits } from '../../proto/limits.ts'
 import type { SignedRecord } from '../../proto/records.ts'
+import { type ClientFrame, decodeClientFrame, encodeClientFrame } from '../../proto/wire/client-messages.ts'
 import {
-  type ClientFrame,
   type ConsensusFrame,
-  decodeClientFrame,
   decodeConsensusFrame,
   decodeFetchRequest,
   decodeFetchResponse,
-  encodeClientFrame,
   encodeConsensusFrame,
   encodeFetchRequest,
   encodeFetchResponse,
   type FetchRequest,
   type FetchResponse,
-} from '../../proto/wire/codec.ts'
+} from '../../proto/wire/validator-messages.ts'
 import { createGossip, type Gossip } from '../p2p/gossip.ts'
 import type { Host } from '../p2p/host.ts'
 import { createLinks, type Links } from '../p2p/links.ts'

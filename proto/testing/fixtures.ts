@@ -34,7 +34,7 @@ import {
   type TransactionVerdict,
   transactionLeafHash,
 } from '../verdict.ts'
-import type { RecordAnswer } from '../wire/codec.ts'
+import type { RecordAnswer } from '../wire/client-messages.ts'
 import { amount, arbitraryBytes, arbitraryDigest, safe } from './arbitrary.ts'
 import { arbitraryClaim, arbitraryStatus, arbitraryTerms } from './channel.ts'
 

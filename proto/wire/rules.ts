@@ -1,5 +1,5 @@
-// What each message of mupib.proto may hold, field by field, with its limits. Read it beside the schema; codec.ts
-// applies it.
+// What each message of mupib.proto may hold, field by field, with its limits. Read it beside the schema; the
+// decoders apply it.
 import { headerBytes } from '../chain.ts'
 import { limits } from '../limits.ts'
 import { recordKinds } from '../records.ts'

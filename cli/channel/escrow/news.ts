@@ -4,7 +4,7 @@ import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { ChannelStatus } from '../../../proto/verdict.ts'
 import { decodeRecordVerdict } from '../../../proto/verdict.ts'
-import type { RecordAnswer } from '../../../proto/wire/codec.ts'
+import type { RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { channelLimits } from '../limits.ts'
 import type { ChannelEvent, ChannelStore } from './store.ts'
 

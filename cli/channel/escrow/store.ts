@@ -13,7 +13,7 @@ import {
   refusals,
   writeChannelStatus,
 } from '../../../proto/verdict.ts'
-import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/codec.ts'
+import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { drop, listRows, numberAt, put, putNumber } from '../../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../shared/store-keys.ts'
 import type { ChannelFile, Place } from './rules.ts'

@@ -19,7 +19,7 @@ import {
   encodeFetchResponse,
   type FetchRequest,
   type FetchResponse,
-} from '../../../proto/wire/codec.ts'
+} from '../../../proto/wire/validator-messages.ts'
 import { answersOf } from './answers.ts'
 
 const digest = (text: string) => digestOf('genesis', Buffer.from(text))

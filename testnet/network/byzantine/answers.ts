@@ -15,7 +15,7 @@ import {
 } from '../../../proto/chain.ts'
 import { decodeFinality, encodeFinality } from '../../../proto/finality.ts'
 import { zeroDigest } from '../../../proto/hash.ts'
-import type { FetchRequest, FetchResponse, HeldVotesBytes } from '../../../proto/wire/codec.ts'
+import type { FetchRequest, FetchResponse, HeldVotesBytes } from '../../../proto/wire/validator-messages.ts'
 
 type Chain = Extract<Answer, { type: 'chain' }>
 type Range = Extract<FetchResponse, { type: 'range' }>

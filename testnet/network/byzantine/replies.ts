@@ -5,7 +5,7 @@ import type { ErrorCode } from '../../../proto/errors.ts'
 import { zeroDigest } from '../../../proto/hash.ts'
 import { signatureBytes } from '../../../proto/keys.ts'
 import { decodeRecordVerdict, encodeRecordVerdict } from '../../../proto/verdict.ts'
-import type { ClientMessage, RecordAnswer } from '../../../proto/wire/codec.ts'
+import type { ClientMessage, RecordAnswer } from '../../../proto/wire/client-messages.ts'
 
 /** Refusals on which a client would give a record up, stop, or wait. */
 const refusals: readonly ErrorCode[] = [

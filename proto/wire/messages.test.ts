@@ -13,20 +13,22 @@ import { arbitraryBytes, arbitraryDigest } from '../testing/arbitrary.ts'
 import { arbitraryCertificate, createAnswer, decoded, digestOfName, expectCanonical } from '../testing/fixtures.ts'
 import {
   type ClientFrame,
-  type ConsensusFrame,
   decodeClientFrame,
+  decodeRecordAnswer,
+  encodeClientFrame,
+  encodeRecordAnswer,
+} from './client-messages.ts'
+import {
+  type ConsensusFrame,
   decodeConsensusFrame,
   decodeFetchRequest,
   decodeFetchResponse,
-  decodeRecordAnswer,
-  encodeClientFrame,
   encodeConsensusFrame,
   encodeFetchRequest,
   encodeFetchResponse,
-  encodeRecordAnswer,
   type FetchRequest,
   type FetchResponse,
-} from './codec.ts'
+} from './validator-messages.ts'
 
 const safe = fc.maxSafeNat()
 const some = fc.uint8Array({ minLength: 1, maxLength: 9 })
