@@ -24,14 +24,14 @@ async function pass(ms: number): Promise<void> {
 }
 
 /** Has each of so many keys ask for these units again and again, four requests at a time. Returns a count of those served. */
-function flood(keys: number, units: number): { served: number } {
+function flood(keys: number, units: number, name = 'eve'): { served: number } {
   const count = { served: 0 }
   const ask = (caller: string): void =>
     void queue.join(caller, units, () => {
       count.served += 1
       ask(caller)
     })
-  for (let at = 0; at < 4 * keys; at++) ask(`eve ${at % keys}`)
+  for (let at = 0; at < 4 * keys; at++) ask(`${name} ${at % keys}`)
   return count
 }
 
@@ -56,7 +56,8 @@ it('a large request has its turn among smaller ones', async () => {
   await pass(10_000)
   let isServed = false
   void spend('bob', 16_000).then(() => (isServed = true))
-  await pass(20_000)
+  // when each of the others has had as much
+  await pass(1_600 * 17)
   expect(isServed).toBe(true)
 })
 
@@ -89,4 +90,43 @@ it('whoever gives up spends nothing, and leaves nothing behind', async () => {
   queue.join('eve', 1, go)()
   await pass(5_000)
   expect([go.mock.calls, vi.getTimerCount(), queue.trySpend('bob', 1)]).toEqual([[], 0, true])
+})
+
+it('what a caller had in an earlier rush does not count against it', async () => {
+  await Promise.all([spend('till', 25_000), spend('till', 25_000), pass(10_000)])
+  flood(32, 4_000)
+  let waitedMs = Number.POSITIVE_INFINITY
+  void spend('till', 20).then(ms => (waitedMs = ms))
+  await pass(1_000)
+  expect(waitedMs).toBeLessThanOrEqual(500)
+})
+
+it('a busy caller goes on when many new keys come', async () => {
+  const ofTill = flood(1, 100, 'till')
+  await pass(4_000)
+  flood(32, 4_000)
+  const before = ofTill.served
+  await pass(10_000)
+  // a 33rd would be 30, but what it had before has to decay first
+  expect(ofTill.served - before).toBeGreaterThan(15)
+})
+
+it('serves every one of more callers than it compares', async () => {
+  flood(1_000, 10)
+  let isServed = false
+  void spend('bob', 10).then(() => (isServed = true))
+  await pass(1_000)
+  expect(isServed).toBe(true)
+})
+
+it('lets the rest of the process run while it serves slow requests', async () => {
+  const count = { served: 0 }
+  for (let at = 0; at < 20; at++)
+    queue.join(`eve ${at}`, 1, () => {
+      count.served += 1
+      vi.advanceTimersByTime(30)
+    })
+  await pass(0)
+  expect(count.served).toBeLessThan(20)
+  while (count.served < 20) await pass(0)
 })

@@ -1,5 +1,6 @@
 // Decides who is next when several wait for the same resource: whoever has had the least of it (start-time fair queuing,
 // Goyal et al. 1996). More requests or more channels gain a caller nothing.
+import { setImmediate as nextRound } from 'node:timers/promises'
 import { createLru } from '../../node/lru.ts'
 import { Budget } from './shares.ts'
 
@@ -31,7 +32,19 @@ export class FairOrder {
   charge(caller: string, work: number): void {
     this.#work.set(caller, Math.max(this.#level - this.#credit, this.workOf(caller)) + work)
   }
+
+  /** Makes all callers equal. */
+  clear(): void {
+    this.#work.clear()
+  }
 }
+
+/** A caller's credit, as a part of the budget: a few small requests. Every new key has it, and comes first for so long. */
+const creditShare = 1 / 50
+/** Callers that are compared for a turn. The others move up as those are served. */
+const comparedMax = 256
+/** How long callers are served before the rest of the process has its turn, in milliseconds. */
+const servingMsMost = 50
 
 interface Waiting {
   readonly units: number
@@ -45,7 +58,7 @@ interface Waiting {
 export class BudgetQueue {
   readonly #budget: Budget
   readonly #order: FairOrder
-  /** By caller, each in the order of arrival. */
+  /** By caller, each in the order of arrival. Whoever was served last is at the end. */
   readonly #waiting = new Map<string, Set<Waiting>>()
   #timer: NodeJS.Timeout | undefined
   #isServing = false
@@ -53,7 +66,7 @@ export class BudgetQueue {
   /** Takes what `Budget` takes. */
   constructor(unitsPerSecond: number, memoryMs: number) {
     this.#budget = new Budget(unitsPerSecond, memoryMs)
-    this.#order = new FairOrder((unitsPerSecond * memoryMs) / 1_000)
+    this.#order = new FairOrder((creditShare * unitsPerSecond * memoryMs) / 1_000)
   }
 
   /** Counts units that a caller has used already. */
@@ -70,6 +83,8 @@ export class BudgetQueue {
   /** Spends units in the caller's turn, and then calls `go`. Returns a function that gives up the wait. */
   join(caller: string, units: number, go: () => void): () => void {
     const waiting = { units, go }
+    // what a caller had in an earlier rush must not count against it
+    if (this.#waiting.size === 0) this.#order.clear()
     if (!this.#waiting.has(caller)) this.#order.charge(caller, 0)
     this.#waiting.set(caller, (this.#waiting.get(caller) ?? new Set<Waiting>()).add(waiting))
     if (!this.#isServing) void this.#serve()
@@ -84,7 +99,8 @@ export class BudgetQueue {
   async #serve(): Promise<void> {
     this.#isServing = true
     clearTimeout(this.#timer)
-    for (;;) {
+    for (let since = performance.now(); ; ) {
+      if (performance.now() - since > servingMsMost) since = await nextRound().then(() => performance.now())
       // not before the last one has done what it can without waiting, and was charged for that
       await new Promise(resolve => queueMicrotask(() => process.nextTick(resolve)))
       const next = this.#next()
@@ -93,6 +109,8 @@ export class BudgetQueue {
       this.#order.begin(caller)
       this.charge(caller, waiting.units)
       this.#leave(caller, waiting)
+      const rest = this.#waiting.get(caller)
+      if (rest && this.#waiting.delete(caller)) this.#waiting.set(caller, rest)
       waiting.go()
     }
     this.#isServing = false
@@ -105,7 +123,9 @@ export class BudgetQueue {
     let [next, least]: [[string, Waiting] | undefined, number] = [undefined, Number.POSITIVE_INFINITY]
     // if there is no room for a newcomer, there is none for anybody
     if (this.#budget.waitMs('', now) > 0) return undefined
+    let compared = 0
     for (const [caller, [oldest]] of this.#waiting) {
+      if (++compared > comparedMax) break
       const work = this.#order.workOf(caller) + oldest!.units
       if (work < least && this.#budget.waitMs(caller, now) === 0) [next, least] = [[caller, oldest!], work]
     }
