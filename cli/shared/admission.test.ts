@@ -43,6 +43,7 @@ beforeEach(async () => {
   server.post('/orders', { config: ofUsers, bodyLimit: bodyLimits.batch }, request => request.body)
   server.post('/notes', { config: ofUsers }, request => request.body)
   server.post('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, inVain)
+  server.post('/ruin', { config: { ...ofUsers, work: () => 30_000 } }, inVain)
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
   server.get('/statement', { config: ofUsers }, () => ({ text: 'x'.repeat(17 * 1024 * 1024) }))
   server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
@@ -262,6 +263,15 @@ describe('a service', () => {
     const asked = ask(bob, 'POST', '/notes', {}, 20_000).finally(() => vi.useRealTimers())
     expect(await asked).toEqual({})
     await Promise.all(strangers)
+  })
+
+  it('has no vendor wait for users, however many have used up their shares', async () => {
+    const vendor = await identify(net, 'vendor', 'kiosk')
+    // shares do not grow back while the clock stands
+    vi.useFakeTimers({ toFake: ['performance'] })
+    onTestFinished(() => void vi.useRealTimers())
+    for (const user of [mallory, bob]) await expect(ask(user, 'POST', '/ruin', {}, 20_000)).rejects.toThrow('in vain')
+    for (let count = 0; count < 2; count++) await ask(vendor, 'GET', '/status', undefined, 20_000)
   })
 
   it('does nothing for a caller that has hung up while it waited for its turn', async () => {

@@ -42,7 +42,7 @@ declare module 'fastify' {
 
 /** What all callers of a service share. */
 const capacity = {
-  /** Units of work per second. One is about a signature check, of which a core does some 10,000. */
+  /** Units of work per second, for users and again for other parties. One is about a signature check, of which a core does some 10,000. */
   work: 10_000,
   /** The same for unsigned and refused requests. They share it by address, and one person can have thousands. */
   strangersWork: 5_000,
@@ -89,6 +89,8 @@ export class Admission {
   readonly #identity: Identity
   readonly #checks: CertificateChecks
   readonly #protect: (socket: FastifyRequest['socket']) => () => void
+  /** Users have a budget of their own. There are many, and together they could keep a till from contesting their closes. */
+  readonly #usersWork = new BudgetQueue(capacity.work, capacity.workMemoryMs)
   readonly #work = new BudgetQueue(capacity.work, capacity.workMemoryMs)
   readonly #strangersWork = new BudgetQueue(capacity.strangersWork, capacity.workMemoryMs)
   /** Most of them are long polls. Their connections are protected, so they must leave room for new ones. */
@@ -248,7 +250,8 @@ export class Admission {
   }
 
   #budgetOf({ caller }: FastifyRequest): BudgetQueue {
-    return caller ? this.#work : this.#strangersWork
+    if (!caller) return this.#strangersWork
+    return caller.role === 'user' ? this.#usersWork : this.#work
   }
 
   /**
