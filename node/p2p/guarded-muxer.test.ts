@@ -10,12 +10,15 @@ import { networkLimits } from './limits.ts'
 interface Layers {
   readonly maConn: { readonly socket: Socket }
   readonly muxer: EventTarget & {
-    readonly maConn: MessageStream
+    readonly maConn: MessageStream & { onData(packet: Uint8Array): void }
     send(frame: Uint8Array): void
     handleStreamMessage(): void
     createStream(): Promise<unknown>
     abort(error: Error): void
+    readonly decoder: { readonly buffer: Iterable<Uint8Array> & { readonly byteLength: number } }
     readonly streams: readonly {
+      send(bytes: Uint8Array): boolean
+      readonly writeBuffer: Iterable<Uint8Array>
       readonly streamId: number
       readonly protocol: string
       readonly readBuffer: Iterable<Uint8Array> & { readonly byteLength: number }
@@ -95,6 +98,46 @@ describe('a connection', () => {
     expect(Buffer.concat(buffers)).toEqual(sent)
     expect(buffers.length).toBeLessThan(networkLimits.waitingFrames)
     expect(buffers.at(-1)!.buffer.byteLength).toBe(1)
+  })
+
+  it('keeps a frame in few buffers that comes byte by byte while it is paused', async () => {
+    const { theirs } = await connect()
+    const { maConn: connection, decoder } = theirs.muxer
+    connection.pause()
+    // stands for the rest of a read, which is decrypted although the pause has begun
+    connection.onData(header(0, 0, 101, 2_000))
+    for (let byte = 0; byte < 1_500; byte++) connection.onData(Uint8Array.of(1))
+    connection.resume()
+    await until(() => decoder.buffer.byteLength === 12 + 1_500)
+    expect([...decoder.buffer].length).toBeLessThan(networkLimits.packetsPerFrame)
+  })
+
+  it('keeps writes that wait for window in few buffers, and fills a small window with one frame', async () => {
+    const { send, theirs } = await connect()
+    send(header(1, syn, 101, 0))
+    await until(() => theirs.muxer.streams.length === 1)
+    const stream = theirs.muxer.streams[0]!
+    Object.assign(stream, { sendWindowCapacity: 0 })
+    const written = Buffer.from(Array.from({ length: 5_000 }, (_, at) => at % 251))
+    for (const byte of written) stream.send(Uint8Array.of(byte))
+    expect(Buffer.concat([...stream.writeBuffer])).toEqual(written)
+    expect([...stream.writeBuffer].length).toBeLessThan(2 * networkLimits.waitingFrames)
+    const sent = vi.spyOn(theirs.muxer, 'send')
+    send(header(1, 0, 101, 13))
+    await until(() => Buffer.concat([...stream.writeBuffer]).length === written.length - 13)
+    expect(sent).toHaveBeenCalledTimes(1)
+  })
+
+  it.each([
+    ['bytes for no stream', Array<Buffer>(8).fill(Buffer.concat([header(0, 0, 101, 1e6), Buffer.alloc(1e6)]))],
+    ['grants of window', [Buffer.concat(Array(400).fill(header(1, 0, 101, 1)))]],
+  ])('pauses for many %s', async (_, frames) => {
+    const { send, theirs } = await connect()
+    const paused = vi.spyOn(theirs.muxer.maConn, 'pause')
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
+    onTestFinished(() => clock.mockRestore())
+    for (const frame of frames) send(frame)
+    await until(() => paused.mock.calls.length > 0)
   })
 
   it.each(['the peer', 'this host'])('does not answer each small frame on a new stream of %s', async opener => {

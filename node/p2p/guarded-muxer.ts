@@ -10,25 +10,41 @@ import { grantSparingly } from './window-grants.ts'
 /** What a connection of Noise 17 and a muxer of yamux 8 have beyond libp2p's interfaces. */
 interface Decrypting {
   readonly readStatus: string
-  onData(packet: unknown): void
+  onData(packet: { readonly byteLength: number }): void
 }
 interface Framing {
-  handleFrame(frame: { readonly header: { readonly type: number; readonly flag: number } }): void
+  onData(data: { subarray(): Uint8Array }): void
+  handleFrame(frame: { readonly header: Header }): void
   send(frame: unknown): boolean
   _newStream(...given: unknown[]): MessageStream
 }
 
+interface Header {
+  readonly type: number
+  readonly flag: number
+  readonly length: number
+}
+
 interface Buffering {
+  readonly writeBuffer: { readonly bufs: Uint8Array[] }
   readonly readBuffer: { subarray(): Uint8Array; consume(bytes: number): void; append(bytes: Uint8Array): void }
   onData(frame: { subarray(): Uint8Array }): void
 }
 
 /** The flag of pings and new streams. */
 const syn = 1
-const types = { ping: 2, goAway: 3 } as const
+const types = { window: 1, ping: 2, goAway: 3 } as const
 
 /** What they cost, in milliseconds. Timing them would include the handlers of our protocols. */
-const prices = { packet: 0.01, frame: 0.01, control: 0.5, stream: 2 } as const
+const prices = { packet: 0.01, byte: 1 / 100_000, frame: 0.01, window: 0.25, control: 0.5, stream: 2 } as const
+
+function kindOf({ type, flag, length }: Header): 'frame' | 'window' | 'control' | 'stream' {
+  const isSyn = (flag & syn) !== 0
+  if (type === types.goAway || (isSyn && type === types.ping)) return 'control'
+  if (isSyn) return 'stream'
+  // more window can cause a write
+  return type === types.window && length > 0 ? 'window' : 'frame'
+}
 
 /**
  * A stream that nobody reads keeps each frame as a view of its packet, but counts only the frame: one byte can hold
@@ -48,6 +64,28 @@ function keepCompact(stream: MessageStream & Buffering): void {
   }
 }
 
+/** A peer decides how long writes wait, and in what pieces they go. Sending from many buffers takes quadratic time. */
+function keepWritesLarge(stream: MessageStream & Buffering): void {
+  const { waitingFrames, pieceBytesLeast } = networkLimits
+  const send = stream.send.bind(stream)
+  let waiting = 0
+  stream.send = data => {
+    if (stream.writeBufferLength === 0) return send(data)
+    const { bufs } = stream.writeBuffer
+    if (++waiting % waitingFrames === 0 && bufs.length > waitingFrames)
+      bufs.push(Buffer.concat(bufs.splice(-waitingFrames)))
+    return send(data.subarray())
+  }
+  // yamux sets it to the window less a header, so 13 bytes of window would go out as 13 packets
+  let pieceBytes: number | undefined = Reflect.get(stream, 'maxMessageSize')
+  Object.defineProperty(stream, 'maxMessageSize', {
+    get: () => pieceBytes,
+    set(bytes: number) {
+      pieceBytes = Math.max(bytes, pieceBytesLeast)
+    },
+  })
+}
+
 function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, shares: TimeShares): void {
   let packets = 0
   let unsent = 0
@@ -57,7 +95,7 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
     // during a pause, the rest of what was read last waits unparsed
     if (connection.readStatus === 'readable') packets += 1
     if (packets > networkLimits.packetsPerFrame) return connection.abort(new Error('a frame without an end'))
-    shares.charge(peerId, prices.packet)
+    shares.charge(peerId, prices.packet + packet.byteLength * prices.byte)
     onData(packet)
     const rest = connection.readStatus === 'readable' ? shares.rest(peerId) : undefined
     if (!rest) return
@@ -66,14 +104,16 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
     rest.then(() => connection.resume()).catch(() => {})
   }
 
+  // What has waited during a pause comes at once, in thousands of pieces that yamux would take apart in quadratic time.
+  const decode = muxer.onData.bind(muxer)
+  muxer.onData = data => decode(data.subarray())
+
   const handleFrame = muxer.handleFrame.bind(muxer)
   muxer.handleFrame = frame => {
     packets = 0
-    const { type, flag } = frame.header
-    const isSyn = (flag & syn) !== 0
-    const kind = type === types.goAway || (isSyn && type === types.ping) ? 'control' : isSyn ? 'stream' : 'frame'
+    const kind = kindOf(frame.header)
     // One packet can open thousands of streams, so a pause would come too late. Throwing cuts the connection.
-    if (kind !== 'frame' && shares.waitMs(peerId) > networkLimits.peerDebtMs)
+    if ((kind === 'stream' || kind === 'control') && shares.waitMs(peerId) > networkLimits.peerDebtMs)
       throw new Error('too many streams or pings')
     shares.charge(peerId, prices[kind])
     handleFrame(frame)
@@ -85,6 +125,7 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
     const { negotiationStreamBytes, streamReadBytes } = networkLimits
     limitNegotiation(stream, stream.direction === 'inbound' ? negotiationStreamBytes : streamReadBytes)
     keepCompact(stream as MessageStream & Buffering)
+    keepWritesLarge(stream as MessageStream & Buffering)
     grantSparingly(stream)
     return stream
   }
