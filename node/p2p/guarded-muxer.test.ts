@@ -128,6 +128,19 @@ describe('a connection', () => {
     expect(sent).toHaveBeenCalledTimes(1)
   })
 
+  it('does not cut what waits into pieces for a peer that grants window byte by byte', async () => {
+    const { send, theirs } = await connect()
+    send(header(1, syn, 101, 0))
+    await until(() => theirs.muxer.streams.length === 1)
+    const stream = Object.assign(theirs.muxer.streams[0]!, { sendWindowCapacity: 0 })
+    stream.send(new Uint8Array(100_000))
+    for (let granted = 1; granted <= 5; granted++) {
+      send(header(1, 0, 101, 1))
+      await until(() => Buffer.concat([...stream.writeBuffer]).length === 100_000 - granted)
+    }
+    expect([...stream.writeBuffer]).toHaveLength(1)
+  })
+
   it.each([
     ['bytes for no stream', Array<Buffer>(8).fill(Buffer.concat([header(0, 0, 101, 1e6), Buffer.alloc(1e6)]))],
     ['grants of window', [Buffer.concat(Array(400).fill(header(1, 0, 101, 1)))]],

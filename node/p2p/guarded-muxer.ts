@@ -26,6 +26,7 @@ interface Header {
 }
 
 interface Buffering {
+  readonly sendWindowCapacity: number
   readonly writeBuffer: { readonly bufs: Uint8Array[] }
   readonly readBuffer: { subarray(): Uint8Array; consume(bytes: number): void; append(bytes: Uint8Array): void }
   onData(frame: { subarray(): Uint8Array }): void
@@ -66,7 +67,7 @@ function keepCompact(stream: MessageStream & Buffering): void {
 
 /** A peer decides how long writes wait, and in what pieces they go. Sending from many buffers takes quadratic time. */
 function keepWritesLarge(stream: MessageStream & Buffering): void {
-  const { waitingFrames, pieceBytesLeast } = networkLimits
+  const { waitingFrames } = networkLimits
   const send = stream.send.bind(stream)
   let waiting = 0
   stream.send = data => {
@@ -76,14 +77,9 @@ function keepWritesLarge(stream: MessageStream & Buffering): void {
       bufs.push(Buffer.concat(bufs.splice(-waitingFrames)))
     return send(data.subarray())
   }
-  // yamux sets it to the window less a header, so 13 bytes of window would go out as 13 packets
-  let pieceBytes: number | undefined = Reflect.get(stream, 'maxMessageSize')
-  Object.defineProperty(stream, 'maxMessageSize', {
-    get: () => pieceBytes,
-    set(bytes: number) {
-      pieceBytes = Math.max(bytes, pieceBytesLeast)
-    },
-  })
+  // Exactly the window. With less, as yamux has it, 13 bytes of window go out as 13 packets; with more, each grant
+  // leaves another cut in what waits.
+  Object.defineProperty(stream, 'maxMessageSize', { get: () => stream.sendWindowCapacity, set: () => {} })
 }
 
 function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, shares: TimeShares): void {

@@ -44,8 +44,6 @@ export const networkLimits = {
   streamReadBytes: 4 * MiB,
   /** Frames that wait in a stream before they are joined. */
   waitingFrames: 1_024,
-  /** Bytes of waiting writes that go out together, as far as the window allows. */
-  pieceBytesLeast: 16 * KiB,
   /** Encrypted packets, of 64 KiB at most, in which one frame of the muxer may come: twice a whole window. */
   packetsPerFrame: 64,
   /** Frames that the muxer may queue while the peer reads nothing. Streams wait then, so these are its own replies. */
