@@ -189,7 +189,11 @@ export class Auditor {
     const open = (): object[] => [...outbox.openTransfers(), ...outbox.openRedemptions()]
     // not those of payments that come meanwhile
     const due = new Set(open())
-    const settled = outbox.askBanks().then(() => outbox.settled())
+    const settled = outbox.askBanks().then(() => {
+      // a bank may have lost some
+      for (const order of open()) due.add(order)
+      return outbox.settled()
+    })
     await atMost(bankLimitMs, settled)
     return { flushed, undone: open().filter(order => due.has(order)).length }
   }

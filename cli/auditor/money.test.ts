@@ -403,7 +403,7 @@ describe('money', () => {
     await auditor.flush()
     await world.restartBank(() => {})
     vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('rate_limited', 'later'))
-    await auditor.flush()
+    expect(await auditor.flush()).toEqual({ flushed: 0, undone: 1 })
     const { checks, redemptions } = await auditBooks(auditor)
     expect([checks.filter(({ holds }) => !holds), redemptions]).toMatchObject([[], [{ state: 'open' }]])
   })
