@@ -56,10 +56,12 @@ export async function blocksOf({ http, height }: ActorStatus): Promise<ListedBlo
   if (http === undefined || typeof height !== 'number') return []
   const blocks: ListedBlock[] = []
   const first = Math.max(1, height - pageBlocks * pagesMax + 1)
-  const limits = { signal: AbortSignal.timeout(answersLimitMs) }
+  const endsAt = performance.now() + answersLimitMs
   try {
     for (let read = 0; read < pagesMax && blocks.length === read * pageBlocks; read++) {
-      const page = await readPage(http, `/blocks?from=${first + blocks.length}&limit=${pageBlocks}`, limits)
+      const limitMs = endsAt - performance.now()
+      if (limitMs <= 0) break
+      const page = await readPage(http, `/blocks?from=${first + blocks.length}&limit=${pageBlocks}`, { limitMs })
       blocks.push(...pageSchema.parse(page))
     }
   } catch {
