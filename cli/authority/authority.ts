@@ -19,7 +19,7 @@ import { type Decision, type Request, type Waiting, withLedger } from './decide.
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome, readCertificate } from './home.ts'
 import { admittedFor, knownMembers, memberNamed } from './members.ts'
 import { decidedMemberships, readPending, revokedCertificates } from './records.ts'
-import { givenByFile, givenByName, oneOfEachKey, onLedger, othersAlive } from './revocable.ts'
+import { givenByFile, givenByName, keyOf, oneOfEachKey, onLedger, othersAlive } from './revocable.ts'
 import { checkOwner, issuedFor, keepIssued, keysOf, personRoles, remember, replacedBy } from './users.ts'
 
 const dayMs = 86_400_000
@@ -113,9 +113,10 @@ export async function admit(
     return decide(admission(certificate, memberRole, tokenValue))
   })
   const revoked = new Set(revokedCertificates(home))
-  const valid = oneOfEachKey(memberNamed(home, name).certificates)
-    .filter(({ facts }) => !bytesEqual(facts.publicKey, certificate.facts.publicKey))
-    .filter(({ facts }) => !admittedFor(home, facts.publicKey).some(other => revoked.has(other.facts.fingerprint)))
+  const { certificates } = memberNamed(home, name)
+  const settled = [certificate, ...certificates.filter(({ facts }) => revoked.has(facts.fingerprint))].map(keyOf)
+  const valid = oneOfEachKey(certificates)
+    .filter(each => !settled.includes(keyOf(each)))
     .map(({ facts }) => facts.fingerprint)
   return { name, role, certificate: certificate.facts.fingerprint, ...decided(decision), ...revoking(valid) }
 }

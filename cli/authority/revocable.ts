@@ -1,6 +1,6 @@
 // Finds the certificates that an operator means by `revoke`. A wrong guess would end an honest key for good and leave a
 // stolen one alive, so whatever is ambiguous is refused.
-import { bytesEqual, toHex } from '../../proto/bytes.ts'
+import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -65,7 +65,7 @@ export function givenByName(home: AuthorityHome, named: string): Certificate {
   const admitted = all.filter(({ name }) => name === named)
   const issued = issuedRoles
     .flatMap(role => issuedTo(home, role, named))
-    .filter(({ certificate }) => !admitted.some(other => isSameKey(other, certificate)))
+    .filter(({ certificate }) => !admitted.some(other => keyOf(other) === keyOf(certificate)))
     .sort((a, b) => a.certificate.facts.notBefore - b.certificate.facts.notBefore)
   // revoking any certificate revokes the key
   const keys = oneOfEachKey([...admitted, ...issued.map(({ certificate }) => certificate)])
@@ -83,14 +83,12 @@ export function givenByName(home: AuthorityHome, named: string): Certificate {
 
 const issuedRoles: readonly Role[] = ['bank', 'auditor', ...personRoles]
 
-const isSameKey = (a: Certificate, b: Certificate): boolean =>
-  a.role === b.role && bytesEqual(a.facts.publicKey, b.facts.publicKey)
+/** Returns the same text for all certificates of one key in one role. */
+export const keyOf = ({ role, facts }: Certificate): string => `${role} ${toHex(facts.publicKey)}`
 
 /** Returns the last certificate of each key, in the order of the keys. Revoking it revokes all of them. */
 export const oneOfEachKey = (certificates: readonly Certificate[]): Certificate[] => [
-  ...new Map(
-    certificates.map(certificate => [`${certificate.role} ${toHex(certificate.facts.publicKey)}`, certificate]),
-  ).values(),
+  ...new Map(certificates.map(certificate => [keyOf(certificate), certificate])).values(),
 ]
 
 const validatorError = (name: string, ofNamesake?: string): MupibError =>
