@@ -27,7 +27,7 @@ export class LedgerShares {
 
   /** Throws `rate_limited` if somebody has used up a share. */
   check(customer: string): void {
-    const retryAfterMs = this.#budget.spend(customer, 0, performance.now())
+    const retryAfterMs = this.#budget.waitMs(customer, performance.now())
     if (retryAfterMs === 0) return
     throw new MupibError('rate_limited', 'the caller has used up a fair share of what may go to the ledger in a day', {
       hint: `try again in ${Math.ceil(retryAfterMs / 60_000)} min`,

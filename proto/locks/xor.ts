@@ -10,7 +10,8 @@ import type { LockSuite } from './lock-suite.ts'
 const maskOf = (signature: Uint8Array): Uint8Array =>
   concatBytes(hashParts('lockMask', Uint8Array.of(0), signature), hashParts('lockMask', Uint8Array.of(1), signature))
 
-const masked = (bytes: Uint8Array, mask: Uint8Array): Uint8Array => bytes.map((byte, at) => byte ^ mask[at]!)
+/** Returns the XOR of two byte strings, as long as the first. */
+export const masked = (bytes: Uint8Array, mask: Uint8Array): Uint8Array => bytes.map((byte, at) => byte ^ mask[at]!)
 
 export const xorSuite: LockSuite = {
   isVerifiable: false,

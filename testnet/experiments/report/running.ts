@@ -4,6 +4,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import * as z from 'zod'
 import { readPage } from '../../../cli/shared/http.ts'
+import { isDigest } from '../../../cli/shared/payment.ts'
 import { readGenesis } from '../../../node/config.ts'
 import type { ListedBlock } from '../../../node/monitoring/http.ts'
 import { networkLimits } from '../../../node/p2p/limits.ts'
@@ -45,7 +46,7 @@ function logOf({ logFile }: Actor): LogLine[] {
     })
 }
 
-const hex = z.string().regex(/^[0-9a-f]{64}$/)
+const hex = z.string().refine(isDigest)
 const roots = { digest: hex, parent: hex, outcome: hex, verdictRoot: hex, stateRoot: hex }
 const pageSchema = z
   .array(z.object({ height: z.int(), view: z.int(), time: z.iso.datetime(), records: z.array(hex), ...roots }))

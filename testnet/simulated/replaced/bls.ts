@@ -3,14 +3,13 @@
 import { createHash } from 'node:crypto'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { type LockedStep, type LockSuite, messageBytes } from '../../../proto/locks/lock-suite.ts'
+import { masked } from '../../../proto/locks/xor.ts'
 import { chargePairing } from '../costs.ts'
 
 const [keyBytes, pointBytes] = [48, 96]
 
 const hashed = (outputLength: number, ...parts: Uint8Array[]): Uint8Array =>
   createHash('shake256', { outputLength }).update(Buffer.concat(parts)).digest()
-
-const xor = (a: Uint8Array, b: Uint8Array): Uint8Array => Uint8Array.from(a, (byte, at) => byte ^ b[at]!)
 
 export const blsSuite: LockSuite = {
   isVerifiable: true,
@@ -26,11 +25,11 @@ export const blsSuite: LockSuite = {
         if (message.length !== messageBytes) throw new RangeError('a message that is signed is 32 bytes')
         return { message, commitment: new Uint8Array(0), signature: hashed(pointBytes, publicKey, message) }
       },
-      lock: (previous, next) => xor(previous.signature, next.signature),
+      lock: (previous, next) => masked(previous.signature, next.signature),
     }
   },
 
-  unlock: (lock, next) => (lock.length === pointBytes && next.length === pointBytes ? xor(lock, next) : undefined),
+  unlock: (lock, next) => (lock.length === pointBytes && next.length === pointBytes ? masked(lock, next) : undefined),
 
   verifier(publicKey) {
     if (publicKey.length !== keyBytes || !publicKey.some(Boolean)) return undefined
@@ -39,7 +38,7 @@ export const blsSuite: LockSuite = {
       return step.commitment.length === 0 && bytesEqual(hashed(pointBytes, publicKey, step.message), signature)
     }
     const verifyLock = (previous: LockedStep, next: LockedStep, lock: Uint8Array): boolean =>
-      next.commitment.length === 0 && verify(previous, xor(lock, hashed(pointBytes, publicKey, next.message)))
+      next.commitment.length === 0 && verify(previous, masked(lock, hashed(pointBytes, publicKey, next.message)))
     return {
       verify,
       verifyLock,
