@@ -49,7 +49,7 @@ export class Pace {
     if (waitMs > 0) await pause(waitMs, undefined, { signal }).catch(() => {})
   }
 
-  /** Waits for a turn, or for the signal. The customer that has had the least work comes first. */
+  /** Waits for a turn, or for the signal. Most turns go to the customer that has had the least work. */
   next(customer: string, signal?: AbortSignal): Promise<void> {
     // not `unlessAborted`, which costs too much for every payment
     return new Promise(resolve => {

@@ -14,7 +14,7 @@ export class FairOrder {
   /** The most work that a caller had had when its turn came. */
   #level = 0
 
-  /** A caller can save up `credit` by asking for little. If that is more than a turn takes, a modest caller is always next. */
+  /** A caller can save up `credit` by asking for little, and so stays ahead of those who ask for all they can get. */
   constructor(credit: number) {
     this.#credit = credit
   }
