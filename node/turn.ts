@@ -59,3 +59,19 @@ export class TurnOfEach<K> {
     }
   }
 }
+
+/** Runs one piece of work for each key. Whoever asks meanwhile gets the same result. */
+export class SingleFlight<K, T> {
+  readonly #running = new Map<K, Promise<T>>()
+
+  run(key: K, work: () => Promise<T>): Promise<T> {
+    const running = this.#running.get(key) ?? work().finally(() => this.#running.delete(key))
+    this.#running.set(key, running)
+    return running
+  }
+
+  /** Waits for the work that has begun. Never rejects. */
+  async settled(): Promise<void> {
+    await Promise.allSettled(this.#running.values())
+  }
+}

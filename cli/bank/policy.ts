@@ -1,4 +1,5 @@
 // Decides who gets tokens: anybody with an account and the money, or only those whom an auditor trusts.
+import { SingleFlight } from '../../node/turn.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { passOnFrom, replyBytes, signedCall } from '../shared/http.ts'
@@ -25,11 +26,13 @@ export function createTrustPolicy(
   { auditor, minimumBlockSize }: { readonly auditor: string; readonly minimumBlockSize: number },
 ): IssuePolicy {
   const caller = { identity: identityOf(home), checks, replyBytesMax: replyBytes.short }
+  // all users draw on the bank's one share at the auditor, and an order that is refused costs them nothing
+  const questions = new SingleFlight<AccountId, number | MupibError>()
   return {
     async refusalOf(account) {
-      const blockSize = await askBlockSize(account)
-      if (blockSize instanceof MupibError || blockSize >= minimumBlockSize)
-        return blockSize instanceof MupibError ? blockSize : undefined
+      const blockSize = await questions.run(account, () => askBlockSize(account))
+      if (blockSize instanceof MupibError) return blockSize
+      if (blockSize >= minimumBlockSize) return undefined
       return new MupibError('blocked', `${auditor} trusts this user with blocks of ${blockSize} tokens only`, {
         blockSize,
         minimumBlockSize,

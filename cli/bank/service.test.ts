@@ -175,9 +175,8 @@ describe('withdrawals', () => {
     await expect(served.withdraw(user, 1)).rejects.toMatchObject({ code: 'unreachable', hint: expect.any(String) })
     let blockSize: number | string | Error = 'x'.repeat(300_000)
     const trusting = createServer({ identity: served.auditor, checks: served.checks })
-    trusting.get('/trust/:user', { config: { access: ['bank'] } }, async () =>
-      blockSize instanceof Error ? Promise.reject(blockSize) : { blockSize },
-    )
+    const answer = vi.fn(async () => (blockSize instanceof Error ? Promise.reject(blockSize) : { blockSize }))
+    trusting.get('/trust/:user', { config: { access: ['bank'] } }, answer)
     const http = await trusting.listen({ port: 0, host: '127.0.0.1' })
     writeFileSync(home.servicesFile, JSON.stringify({ auditor: http }))
     await expect(served.withdraw(user, 1)).rejects.toThrow(/cannot be believed.*answers more than/)
@@ -188,6 +187,9 @@ describe('withdrawals', () => {
       code: 'blocked',
       fields: { blockSize: 2, minimumBlockSize: 3 },
     })
+    answer.mockClear()
+    const atOnce = await Promise.all([policy.refusalOf(keyText(user)), policy.refusalOf(keyText(user))])
+    expect([...atOnce.map(refusal => refusal?.code), answer.mock.calls.length]).toEqual(['blocked', 'blocked', 1])
     blockSize = 3
     const { withdrawn } = await served.withdraw(user, 1)
     await trusting.close()
