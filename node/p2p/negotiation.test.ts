@@ -7,6 +7,7 @@ import { peerIdOf, portOf, startHost } from '../testing/p2p.ts'
 import { until } from '../testing/waiting.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
+import { limitNegotiation } from './negotiation.ts'
 
 const line = (text: string): Buffer => Buffer.from(`${String.fromCharCode(text.length + 1)}${text}\n`)
 const greeting = line('/multistream/1.0.0')
@@ -42,6 +43,15 @@ async function openBare(victim: Host): Promise<{ stream: Stream; answers: () => 
   const stream = await (attacker.connections(victim.peerId)[0] as unknown as Layers).muxer.createStream()
   return { stream, answers: unlimited(stream) }
 }
+
+it('keeps no packet in memory for the few bytes of a proposal in it', () => {
+  const stream = new EventTarget()
+  limitNegotiation(stream as unknown as MessageStream, 0)
+  const kept: number[] = []
+  stream.addEventListener('message', event => kept.push((event as MessageEvent).data.buffer.byteLength))
+  stream.dispatchEvent(new MessageEvent('message', { data: new Uint8Array(65_536).fill(100).subarray(0, 1) }))
+  expect(kept).toEqual([1])
+})
 
 describe('a stranger', () => {
   async function answersTo(bytes: Buffer): Promise<Buffer> {

@@ -54,13 +54,13 @@ export function limitNegotiation(stream: MessageStream, heldBytesMax: number): v
   const onMessage: Listener = ({ data }) => {
     const chunk = data.subarray()
     const length = measure(chunk)
+    // both parts are copied, or a single byte would keep its whole packet in memory
     if (length < chunk.length) {
       heldBytes += chunkOverheadBytes + chunk.length - length
       if (heldBytes > heldBytesMax) return stream.abort(new Error('a negotiation without an end'))
-      // copied, or a single byte would keep its whole packet in memory
       held.push(new Uint8Array(chunk.subarray(length)))
     }
-    if (length > 0) negotiate({ data: chunk.subarray(0, length) })
+    if (length > 0) negotiate({ data: new Uint8Array(chunk.subarray(0, length)) })
   }
 
   target.addEventListener = (type, listener, options) => {
