@@ -29,7 +29,7 @@ interface Layers {
 const layersOf = (host: Host, peer: Host): Layers => host.connections(peer.peerId)[0] as unknown as Layers
 
 async function connect() {
-  const [victim, attacker] = [await startHost(1), await startHost(2)]
+  const [victim, attacker] = [await startHost(1, 3), await startHost(2)]
   await attacker.dial(victim.peerId, victim.multiaddrs())
   await until(() => victim.isConnected(attacker.peerId))
   const ours = layersOf(attacker, victim)
@@ -185,6 +185,19 @@ describe('a connection', () => {
     await until(() => isCut() && !attacker.isConnected(victim.peerId))
     await attacker.dial(victim.peerId, victim.multiaddrs()).catch(() => {})
     await until(() => !attacker.isConnected(victim.peerId))
+  })
+
+  it('waits for a later round of the event loop when other peers have filled this one', async () => {
+    const { theirs, victim } = await connect()
+    const other = await startHost(3, 3)
+    await other.dial(victim.peerId, victim.multiaddrs())
+    await until(() => victim.isConnected(other.peerId))
+    const handled = vi.spyOn(theirs.muxer, 'handleStreamMessage')
+    const streams = Array.from({ length: 30 }, (_, at) => header(1, syn | reset, 101 + 2 * at, 0))
+    layersOf(victim, other).muxer.maConn.onData(Buffer.concat(streams))
+    theirs.muxer.maConn.onData(header(1, 0, 101, 0))
+    expect(handled).not.toHaveBeenCalled()
+    await until(() => handled.mock.calls.length === 1)
   })
 
   it('pauses, and loses nothing, when a backlog of small packets comes at once', async () => {

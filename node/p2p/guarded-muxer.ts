@@ -4,6 +4,7 @@
 import type { MessageStream, SecuredConnection, StreamMuxerFactory } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'
 import { limitNegotiation } from './negotiation.ts'
+import { Rounds } from './rounds.ts'
 import { TimeShares } from './time-shares.ts'
 import { grantSparingly } from './window-grants.ts'
 
@@ -82,22 +83,36 @@ function keepWritesLarge(stream: MessageStream & Buffering): void {
   Object.defineProperty(stream, 'maxMessageSize', { get: () => stream.sendWindowCapacity, set: () => {} })
 }
 
-function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, shares: TimeShares): void {
+/** What the connections of a host share. */
+interface Time {
+  /** By peer, since a new connection costs it little. */
+  readonly shares: TimeShares
+  readonly rounds: Rounds
+}
+
+function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, { shares, rounds }: Time): void {
   let packets = 0
   let unsent = 0
+
+  const charge = (workMs: number): void => {
+    shares.charge(peerId, workMs)
+    rounds.charge(workMs)
+  }
+  const pause = (): void => {
+    if (connection.readStatus !== 'readable') return
+    connection.pause()
+    void Promise.resolve(shares.rest(peerId)).then(() => rounds.resumeLater(connection))
+  }
 
   const onData = connection.onData.bind(connection)
   connection.onData = packet => {
     // during a pause, the rest of what was read last waits unparsed
     if (connection.readStatus === 'readable') packets += 1
     if (packets > networkLimits.packetsPerFrame) return connection.abort(new Error('a frame without an end'))
-    shares.charge(peerId, prices.packet + packet.byteLength * prices.byte)
+    charge(prices.packet + packet.byteLength * prices.byte)
+    if (rounds.isFull) pause()
     onData(packet)
-    const rest = connection.readStatus === 'readable' ? shares.rest(peerId) : undefined
-    if (!rest) return
-    connection.pause()
-    // it may have closed meanwhile
-    rest.then(() => connection.resume()).catch(() => {})
+    if (shares.waitMs(peerId) > 0) pause()
   }
 
   // What has waited during a pause comes at once, in thousands of pieces that yamux would take apart in quadratic time.
@@ -111,7 +126,7 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
     // One packet can open thousands of streams, so a pause would come too late. Throwing cuts the connection.
     if ((kind === 'stream' || kind === 'control') && shares.waitMs(peerId) > networkLimits.peerDebtMs)
       throw new Error('too many streams or pings')
-    shares.charge(peerId, prices[kind])
+    charge(prices[kind])
     handleFrame(frame)
   }
 
@@ -143,8 +158,7 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
 
 /** Keeps the peers of a host from filling its memory or keeping its thread busy through yamux. */
 export class MuxerGuard {
-  /** By peer, since a new connection costs it little. */
-  readonly #shares = new TimeShares()
+  readonly #time: Time = { shares: new TimeShares(), rounds: new Rounds() }
   readonly #peers = new WeakMap<MessageStream, string>()
 
   /** Notes whose a connection is; a muxer is not told. */
@@ -162,9 +176,9 @@ export class MuxerGuard {
         createStreamMuxer: connection => {
           const peerId = this.#peers.get(connection)!
           // the first packet of a connection is handled before it can be paused
-          if (this.#shares.waitMs(peerId) > 0) throw new Error('the peer has to wait')
+          if (this.#time.shares.waitMs(peerId) > 0) throw new Error('the peer has to wait')
           const muxer = factory.createStreamMuxer(connection)
-          guard(connection as MessageStream & Decrypting, muxer as unknown as Framing, peerId, this.#shares)
+          guard(connection as MessageStream & Decrypting, muxer as unknown as Framing, peerId, this.#time)
           return muxer
         },
       }
