@@ -9,6 +9,7 @@ import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Admission } from '../shared/admission.ts'
 import { signedCall } from '../shared/http.ts'
+import { signRequest } from '../shared/signed-http.ts'
 import { keyText, ServedBank } from '../testing/bank-service.ts'
 import { verifyFile } from '../verify/verify.ts'
 
@@ -77,6 +78,13 @@ it('a client opens, a party closes, and both see how they stand', async () => {
   // at most four requests may wait, and a closed connection stops waiting
   const peer = { base: served.base, name: 'bank', role: 'bank' } as const
   const path = `/channels?wait=1&after=${first.height}`
+  // a recorded request takes none of these places
+  const { headers } = signRequest(vendor, peer, { method: 'GET', path, body: new Uint8Array(0) })
+  const recorder = new AbortController()
+  const replays = [1, 2, 3, 4, 5].map(() => fetch(new URL(path, served.base), { headers, signal: recorder.signal }))
+  expect((await Promise.race(replays)).status).toBe(200)
+  recorder.abort()
+  await Promise.allSettled(replays)
   const hangUp = new AbortController()
   const caller = { identity: vendor, checks: served.checks, signal: hangUp.signal }
   const ends = Array.from({ length: 5 }, () =>

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { connectionsMax } from '../../node/connections-max.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -25,6 +26,7 @@ let bank: Peer
 let members: Members
 let mallory: Identity
 let bob: Identity
+let vendor: Identity
 let operator: Identity
 /** Ends of the slow requests that have begun. */
 let scans: ((result: object) => void)[]
@@ -35,18 +37,23 @@ beforeEach(async () => {
   operator = await identify(net, 'bank', 'bank', keyOf('bank'))
   mallory = await identify(net, 'user', 'mallory')
   bob = await identify(net, 'user', 'bob')
+  vendor = await identify(net, 'vendor', 'kiosk')
   members = new Members(net.genesis)
   server = createServer({ identity: operator, checks: new CertificateChecks(operator.roots, members) })
   const ofUsers = { access: ['user'] } as const
   const inVain = (): Promise<never> => Promise.reject(new MupibError('bad_input', 'in vain'))
   server.get('/status', { config: { access: 'anyone' } }, () => ({ state: 'running' }))
-  server.post('/orders', { config: ofUsers, bodyLimit: bodyLimits.batch }, request => request.body)
+  server.post(
+    '/orders',
+    { config: { access: ['user', 'vendor'] }, bodyLimit: bodyLimits.batch },
+    request => request.body,
+  )
   server.post('/notes', { config: ofUsers }, request => request.body)
   server.post('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, inVain)
   server.post('/ruin', { config: { ...ofUsers, work: () => 30_000 } }, inVain)
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
   server.get('/statement', { config: ofUsers }, () => ({ text: 'x'.repeat(17 * 1024 * 1024) }))
-  server.get('/news', { config: ofUsers }, () => new Promise(() => {}))
+  server.get('/news', { config: { access: ['user', 'vendor'] } }, () => new Promise(end => scans.push(end)))
   server.get('/history', { config: { ...ofUsers, isScan: true } }, () => new Promise(end => scans.push(end)))
   server.get('/books', { config: { isScan: true } }, () => new Promise(end => scans.push(end)))
   server.post('/slow', { config: ofUsers, bodyLimit: bodyLimits.batch }, () => new Promise(end => scans.push(end)))
@@ -80,9 +87,13 @@ const ask = (identity: Identity, method: 'GET' | 'POST', path: string, body?: un
 const announced: ClientRequest[] = []
 
 /** Announces a body and sends none of it. Resolves with the refusal, if one comes anyway. */
-function announce(by: Identity | undefined, bytes: number, to: PartyName = bank): Promise<string> {
-  const body = Buffer.alloc(bytes, '1')
-  const signed = by ? signRequest(by, to, { method: 'POST', path: '/orders', body }).headers : {}
+const announce = (by: Identity | undefined, bytes: number, to: PartyName = bank): Promise<string> =>
+  sendHeaders(by ? headersOfOrder(by, bytes, to) : {}, bytes)
+
+const headersOfOrder = (by: Identity, bytes: number, to: PartyName = bank, time = Date.now()): Record<string, string> =>
+  signRequest(by, to, { method: 'POST', path: '/orders', body: Buffer.alloc(bytes, '1') }, { time }).headers
+
+function sendHeaders(signed: Record<string, string>, bytes: number): Promise<string> {
   return new Promise(resolve => {
     const headers = { ...signed, 'content-type': 'application/json', 'content-length': bytes }
     const request = httpRequest(new URL('/orders', bank.base), { method: 'POST', headers }, async response => {
@@ -94,6 +105,15 @@ function announce(by: Identity | undefined, bytes: number, to: PartyName = bank)
     request.on('error', () => resolve('closed'))
     request.flushHeaders()
   })
+}
+
+/** Has users take all but a megabyte of the room for bodies. */
+async function fillWithBodies(): Promise<void> {
+  for (const [at, megabytes] of [8, 8, 8, 4, 2, 1].entries()) {
+    const user = await identify(net, 'user', `user-${at}`)
+    void announce(user, megabytes * 1024 * 1024)
+    await once(server.server, 'request')
+  }
 }
 
 /** Signs a request without a body. Returns a function that sends it, as often as one likes, and returns the status. */
@@ -159,18 +179,61 @@ describe('a service', () => {
     expect(scans).toHaveLength(2)
   })
 
-  it("gives its operator a share like anybody's, because others can repeat its requests", async () => {
+  it('scans for copies of a request once at a time, and does not have its signer wait for them', async () => {
     const send = recorded(operator, 'GET', '/books')
     let arrived = 0
     server.server.on('request', () => arrived++)
-    const copies = Promise.all([send(), send()])
-    await until(() => arrived === 2 && scans.length >= 1)
+    const all = Promise.all([send(), send(), send()])
+    await until(() => arrived === 3 && scans.length >= 2)
     await ask(bob, 'POST', '/notes', {}, 30_000)
-    expect(scans).toHaveLength(1)
+    expect(scans).toHaveLength(2)
     scans[0]!({})
-    await until(() => scans.length === 2)
+    const own = ask(operator, 'GET', '/books', undefined, 30_000)
+    await until(() => scans.length === 3)
+    scans[2]!({})
+    await own
     scans[1]!({})
-    await copies
+    await until(() => scans.length === 4)
+    scans[3]!({})
+    await all
+  })
+
+  it.each([
+    ['a request', () => Array(3).fill(headersOfOrder(vendor, 7_000_000))],
+    [
+      'requests from before its start',
+      () => [1, 2, 3].map(() => headersOfOrder(vendor, 7_000_000, bank, Date.now() - 200_000)),
+    ],
+  ])("takes nothing of a vendor's share for repeating %s", async (_, record) => {
+    const repeated = record()
+    const refusals = [...repeated, ...repeated].map(headers => sendHeaders(headers, 7_000_000))
+    expect(await Promise.race(refusals)).toBe('rate_limited')
+    const order = { text: 'x'.repeat(3_000_000) }
+    expect(await ask(vendor, 'POST', '/orders', order, 20_000)).toEqual(order)
+  })
+
+  it('keeps room for the bodies of a vendor when users have taken the rest', async () => {
+    await fillWithBodies()
+    expect(await announce(bob, 1_000_000)).toBe('rate_limited')
+    const order = { text: 'x'.repeat(1_000_000) }
+    expect(await ask(vendor, 'POST', '/orders', order, 20_000)).toEqual(order)
+  })
+
+  it('keeps room for the requests of a vendor when users have taken the rest', async () => {
+    const poll = (by: Identity) => {
+      const { headers } = signRequest(by, bank, { method: 'GET', path: '/news', body: new Uint8Array() })
+      return server.inject({ url: '/news', headers }).then(({ statusCode }) => statusCode)
+    }
+    for (let share = connectionsMax() >> 2; share >= 8; share >>= 1) {
+      const [user, open] = [await identify(net, 'user', `user-${share}`), scans.length + share]
+      for (let count = 0; count < share; count++) void poll(user)
+      await until(() => scans.length === open, 30_000)
+    }
+    const open = scans.length + 16
+    const polls = Array.from({ length: 16 }, () => poll(vendor))
+    await Promise.race([until(() => scans.length === open), ...polls])
+    for (const end of scans) end({})
+    expect(await Promise.all(polls)).toEqual(Array(16).fill(200))
   })
 
   it('refuses by the headers, and waits for no body', async () => {
@@ -260,13 +323,16 @@ describe('a service', () => {
       server.inject({ url: '/unknown', remoteAddress: `10.0.${n >> 8}.${n & 255}` }),
     )
     await Promise.race(strangers)
-    const asked = ask(bob, 'POST', '/notes', {}, 20_000).finally(() => vi.useRealTimers())
-    expect(await asked).toEqual({})
+    onTestFinished(() => void vi.useRealTimers())
+    expect(await ask(bob, 'POST', '/notes', {}, 20_000)).toEqual({})
+    // nor for a refusal, after which it would try again
+    await fillWithBodies()
+    expect(await announce(vendor, bodyLimits.batch)).toBe('rate_limited')
+    vi.useRealTimers()
     await Promise.all(strangers)
   })
 
   it('has no vendor wait for users, however many have used up their shares', async () => {
-    const vendor = await identify(net, 'vendor', 'kiosk')
     // shares do not grow back while the clock stands
     vi.useFakeTimers({ toFake: ['performance'] })
     onTestFinished(() => void vi.useRealTimers())
@@ -279,7 +345,9 @@ describe('a service', () => {
     onTestFinished(() => void vi.useRealTimers())
     await expect(ask(mallory, 'POST', '/toil/handler', {}, 20_000)).rejects.toThrow('in vain')
     const arrived = once(server.server, 'request')
-    const lost = recorded(mallory, 'POST', '/slow')().catch(() => {})
+    const { headers } = signRequest(mallory, bank, { method: 'POST', path: '/slow', body: new Uint8Array(0) })
+    // not by our own client, which would send it again
+    const lost = once(httpRequest(new URL('/slow', bank.base), { method: 'POST', headers }).end(), 'error')
     const [{ socket }] = await arrived
     await Promise.all([once(socket.destroy(), 'close'), lost])
     vi.advanceTimersByTime(5_000)

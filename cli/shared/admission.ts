@@ -11,7 +11,7 @@ import type { Role } from '../../proto/records.ts'
 import { parseBounded } from './bounded-json.ts'
 import { BudgetQueue } from './fair-queue.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
-import { Refusals } from './refusals.ts'
+import { RequestMemory } from './request-memory.ts'
 import { SharedClock, Shares, Stopwatch } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
 
@@ -37,6 +37,8 @@ declare module 'fastify' {
     /** Who signed the request; undefined if nobody did and the route is for anybody. */
     caller: Certificate | undefined
     signed: ReceivedRequest | undefined
+    /** It is no user's, and may have come before. Anybody can repeat a recorded request, so it must take nothing that its signer needs. */
+    isCopy: boolean
   }
 }
 
@@ -83,26 +85,39 @@ const tooMuch = (what: string): MupibError =>
 
 const hungUp = (): MupibError => new MupibError('stopped', 'the caller hung up')
 
-const nameOf = ({ caller, ip }: FastifyRequest): string => caller?.facts.fingerprint ?? `address ${ip}`
+/** Returns whose share a request takes. */
+function nameOf({ caller, isCopy, ip }: FastifyRequest): string {
+  if (!caller) return `address ${ip}`
+  return isCopy ? `copy of ${caller.facts.fingerprint}` : caller.facts.fingerprint
+}
+
+/** Users are many and copies cost nothing. Neither may keep a till from contesting a close. */
+const isOfCrowd = ({ caller, isCopy }: FastifyRequest): boolean => isCopy || caller?.role === 'user'
 
 export class Admission {
   readonly #identity: Identity
   readonly #checks: CertificateChecks
   readonly #protect: (socket: FastifyRequest['socket']) => () => void
-  /** Users have a budget of their own. There are many, and together they could keep a till from contesting their closes. */
-  readonly #usersWork = new BudgetQueue(capacity.work, capacity.workMemoryMs)
+  readonly #crowdsWork = new BudgetQueue(capacity.work, capacity.workMemoryMs)
   readonly #work = new BudgetQueue(capacity.work, capacity.workMemoryMs)
   readonly #strangersWork = new BudgetQueue(capacity.strangersWork, capacity.workMemoryMs)
   /** Most of them are long polls. Their connections are protected, so they must leave room for new ones. */
   readonly #openRequests = new Shares(connectionsMax() / 2, modest.requests)
   readonly #bodyBytes = new Shares(capacity.bodyBytes, modest.bodyBytes)
+  /** For vendors, banks and auditors, when the crowd has left nothing of the two above. */
+  readonly #reservedRequests = new Shares(connectionsMax() / 16, modest.requests)
+  readonly #reservedBytes = new Shares(capacity.bodyBytes / 4, modest.bodyBytes)
   readonly #unread = new Map<string, Map<Socket, number>>()
   readonly #scanClock = new SharedClock()
   readonly #stopwatch = new Stopwatch()
   /** Units that each request has paid in advance and not used yet. */
   readonly #paid = new WeakMap<FastifyRequest, number>()
   readonly #copies = new TurnOfEach<string>()
-  readonly #refusals = new Refusals()
+  /** Their senders have given them up. A recorded one must not be accepted after all, once there is enough money. */
+  readonly #refusals = new RequestMemory({ callers: 4_096, ofCaller: 256 })
+  /** A till can have 1,024 calls on their way, and they arrive in any order. */
+  readonly #seen = new RequestMemory({ callers: 512, ofCaller: 2_048 })
+  readonly #startedAt = Date.now()
   readonly #handlers = new WeakMap<FastifyRequest, Promise<unknown>>()
   readonly #scans = new TurnOfEach<string>()
 
@@ -127,12 +142,13 @@ export class Admission {
       const caller = this.#callerOf(request, bytes)
       request.caller = caller
       if (!caller) return await this.#turn(request, workOf(0))
-      this.#hold(caller.facts.fingerprint, bytes, reply)
+      request.isCopy = this.#isCopy(caller, request.signed!)
+      this.#hold(request, bytes, reply)
       await this.#turn(request, workOf(bytes))
     } catch (error) {
       // refusals cost work as well, and often nobody identifiable is to blame; requests for open pages from the same
       // address do not wait for them
-      await this.#turn(request, refusalWork, this.#strangersWork, `refused ${request.ip}`)
+      await this.#turn(request, refusalWork, request.caller ? nameOf(request) : `refused ${request.ip}`)
       throw error
     }
   }
@@ -249,21 +265,22 @@ export class Admission {
     return bytesEqual(facts.publicKey, this.#identity.key.publicKey)
   }
 
-  #budgetOf({ caller }: FastifyRequest): BudgetQueue {
-    if (!caller) return this.#strangersWork
-    return caller.role === 'user' ? this.#usersWork : this.#work
+  /** Notes a request, and returns whether it may have come before. A user would get a second share by repeating its own. */
+  #isCopy({ role }: Certificate, signed: ReceivedRequest): boolean {
+    return role !== 'user' && (signed.facts.time < this.#startedAt || !this.#seen.add(signed))
+  }
+
+  #budgetOf(request: FastifyRequest): BudgetQueue {
+    if (!request.caller) return this.#strangersWork
+    return isOfCrowd(request) ? this.#crowdsWork : this.#work
   }
 
   /**
    * Waits for the caller's turn. Whoever floods the service waits for itself. What follows is timed, and charged if it
    * takes longer than was paid for: no estimate foresees every input.
    */
-  async #turn(
-    request: FastifyRequest,
-    units: number,
-    budget = this.#budgetOf(request),
-    name = nameOf(request),
-  ): Promise<void> {
+  async #turn(request: FastifyRequest, units: number, name = nameOf(request)): Promise<void> {
+    const budget = this.#budgetOf(request)
     this.#stopwatch.stop()
     if (!budget.trySpend(name, units)) await waitIn(budget, name, units, request.raw.socket)
     const paid = (this.#paid.get(request) ?? 0) + units
@@ -276,12 +293,15 @@ export class Admission {
   }
 
   /** Reserves part of the caller's share of requests and memory until the reply is sent and the handler has ended. */
-  #hold(caller: string, bytes: number, { raw, request }: FastifyReply): void {
+  #hold(request: FastifyRequest, bytes: number, { raw }: FastifyReply): void {
     // its reply would never close
     if (raw.req.socket.destroyed) throw hungUp()
-    const endRequest = this.#openRequests.take(caller, 1)
+    const name = nameOf(request)
+    const take = (amount: number, common: Shares, reserved: Shares) =>
+      common.take(name, amount) ?? (isOfCrowd(request) ? undefined : reserved.take(name, amount))
+    const endRequest = take(1, this.#openRequests, this.#reservedRequests)
     if (!endRequest) throw tooMuch('open requests')
-    const freeBody = this.#bodyBytes.take(caller, bytes)
+    const freeBody = take(bytes, this.#bodyBytes, this.#reservedBytes)
     if (!freeBody) {
       endRequest()
       throw tooMuch('bytes')

@@ -90,6 +90,7 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.decorate('scan', (request, run) => admission.scan(request, run))
   server.decorateRequest('caller', undefined)
   server.decorateRequest('signed', undefined)
+  server.decorateRequest('isCopy', false)
   // Fastify's own parsers check no signatures
   server.removeAllContentTypeParsers()
   server.addContentTypeParser('application/json', admission.parse.bind(admission))

@@ -29,7 +29,8 @@ export function addChannelBookRoutes(
       const hungUp = new AbortController()
       reply.raw.once('close', () => hungUp.abort())
       const { after = '0', wait } = request.query
-      const asked = { after: Number(after), wait: wait === '1', signal: hungUp.signal }
+      // only a few requests of a party may wait
+      const asked = { after: Number(after), wait: wait === '1' && !request.isCopy, signal: hungUp.signal }
       const party = callerOf(request).facts.publicKey
       return newsToJson(await book.news(party, { ...asked, inTurn: read => server.scan(request, read) }))
     },
