@@ -2,15 +2,15 @@
 import type { Socket } from 'node:net'
 import type { MessageStream } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { startHost } from '../testing/p2p.ts'
+import { admit, createTestHost, startHost } from '../testing/p2p.ts'
 import { until } from '../testing/waiting.ts'
-import type { Host } from './host.ts'
+import type { Host, PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
 
 interface Layers {
   readonly maConn: { readonly socket: Socket }
   readonly muxer: EventTarget & {
-    readonly maConn: MessageStream & { onData(packet: Uint8Array): void }
+    readonly maConn: MessageStream & { onData(packet: Uint8Array): void; onTransportClosed(): void }
     send(frame: Uint8Array): void
     handleStreamMessage(): void
     createStream(): Promise<unknown>
@@ -29,7 +29,7 @@ interface Layers {
 const layersOf = (host: Host, peer: Host): Layers => host.connections(peer.peerId)[0] as unknown as Layers
 
 async function connect() {
-  const [victim, attacker] = [await startHost(1, 3), await startHost(2)]
+  const [victim, attacker] = [await startHost(1), await startHost(2)]
   await attacker.dial(victim.peerId, victim.multiaddrs())
   await until(() => victim.isConnected(attacker.peerId))
   const ours = layersOf(attacker, victim)
@@ -187,19 +187,6 @@ describe('a connection', () => {
     await until(() => !attacker.isConnected(victim.peerId))
   })
 
-  it('waits for a later round of the event loop when other peers have filled this one', async () => {
-    const { theirs, victim } = await connect()
-    const other = await startHost(3, 3)
-    await other.dial(victim.peerId, victim.multiaddrs())
-    await until(() => victim.isConnected(other.peerId))
-    const handled = vi.spyOn(theirs.muxer, 'handleStreamMessage')
-    const streams = Array.from({ length: 30 }, (_, at) => header(1, syn | reset, 101 + 2 * at, 0))
-    layersOf(victim, other).muxer.maConn.onData(Buffer.concat(streams))
-    theirs.muxer.maConn.onData(header(1, 0, 101, 0))
-    expect(handled).not.toHaveBeenCalled()
-    await until(() => handled.mock.calls.length === 1)
-  })
-
   it('pauses, and loses nothing, when a backlog of small packets comes at once', async () => {
     const { send, theirs, isCut } = await connect()
     const { socket } = theirs.maConn
@@ -211,5 +198,37 @@ describe('a connection', () => {
     clock.mockRestore()
     await until(() => handled.mock.calls.length === 4_000 || isCut())
     expect(isCut()).toBe(false)
+  })
+})
+
+describe('in a round of the event loop that another peer has filled', () => {
+  async function sendFrameAs(role: PeerRole) {
+    const { host: victim } = await createTestHost(1, admit({ 2: role, 3: 'user' }))
+    await victim.start()
+    const [peer, flooder] = [await startHost(2), await startHost(3)]
+    for (const host of [peer, flooder]) await host.dial(victim.peerId, victim.multiaddrs())
+    await until(() => victim.isConnected(peer.peerId) && victim.isConnected(flooder.peerId))
+    const { muxer } = layersOf(victim, peer)
+    const handled = vi.spyOn(muxer, 'handleStreamMessage')
+    const streams = Array.from({ length: 30 }, (_, at) => header(1, syn | reset, 101 + 2 * at, 0))
+    layersOf(victim, flooder).muxer.maConn.onData(Buffer.concat(streams))
+    muxer.maConn.onData(header(1, 0, 101, 0))
+    return { handled, connection: muxer.maConn }
+  }
+
+  it("a client's frame waits for a later one", async () => {
+    const { handled } = await sendFrameAs('user')
+    expect(handled).not.toHaveBeenCalled()
+    await until(() => handled.mock.calls.length === 1)
+  })
+
+  it("a client's frame is not lost if its connection ends", async () => {
+    const { handled, connection } = await sendFrameAs('user')
+    connection.onTransportClosed()
+    expect(handled).toHaveBeenCalledOnce()
+  })
+
+  it("a validator's frame does not wait", async () => {
+    expect((await sendFrameAs('validator')).handled).toHaveBeenCalledOnce()
   })
 })

@@ -4,7 +4,7 @@
 import type { MessageStream, SecuredConnection, StreamMuxerFactory } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'
 import { limitNegotiation } from './negotiation.ts'
-import { Rounds } from './rounds.ts'
+import { Rounds, resumeIfOpen } from './rounds.ts'
 import { TimeShares } from './time-shares.ts'
 import { grantSparingly } from './window-grants.ts'
 
@@ -12,6 +12,7 @@ import { grantSparingly } from './window-grants.ts'
 interface Decrypting {
   readonly readStatus: string
   onData(packet: { readonly byteLength: number }): void
+  onTransportClosed(error?: Error): void
 }
 interface Framing {
   onData(data: { subarray(): Uint8Array }): void
@@ -88,9 +89,13 @@ interface Time {
   /** By peer, since a new connection costs it little. */
   readonly shares: TimeShares
   readonly rounds: Rounds
+  /** Validators are few, and a block must not wait for a crowd of clients. */
+  readonly isValidator: (peerId: string) => boolean
 }
 
-function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, { shares, rounds }: Time): void {
+function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, time: Time): void {
+  const { shares, rounds } = time
+  const isValidator = time.isValidator(peerId)
   let packets = 0
   let unsent = 0
 
@@ -101,7 +106,8 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
   const pause = (): void => {
     if (connection.readStatus !== 'readable') return
     connection.pause()
-    void Promise.resolve(shares.rest(peerId)).then(() => rounds.resumeLater(connection))
+    const goOn = () => (isValidator ? resumeIfOpen(connection) : rounds.resumeLater(connection))
+    void Promise.resolve(shares.rest(peerId)).then(goOn)
   }
 
   const onData = connection.onData.bind(connection)
@@ -110,9 +116,16 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
     if (connection.readStatus === 'readable') packets += 1
     if (packets > networkLimits.packetsPerFrame) return connection.abort(new Error('a frame without an end'))
     charge(prices.packet + packet.byteLength * prices.byte)
-    if (rounds.isFull) pause()
+    if (rounds.isFull && !isValidator) pause()
     onData(packet)
     if (shares.waitMs(peerId) > 0) pause()
+  }
+
+  // A paused socket still tells of its end. A peer that has only waited for others must not lose its last words.
+  const onTransportClosed = connection.onTransportClosed.bind(connection)
+  connection.onTransportClosed = error => {
+    if (shares.waitMs(peerId) <= 0) resumeIfOpen(connection)
+    onTransportClosed(error)
   }
 
   // What has waited during a pause comes at once, in thousands of pieces that yamux would take apart in quadratic time.
@@ -158,8 +171,12 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
 
 /** Keeps the peers of a host from filling its memory or keeping its thread busy through yamux. */
 export class MuxerGuard {
-  readonly #time: Time = { shares: new TimeShares(), rounds: new Rounds() }
+  readonly #time: Time
   readonly #peers = new WeakMap<MessageStream, string>()
+
+  constructor(isValidator: Time['isValidator']) {
+    this.#time = { shares: new TimeShares(), rounds: new Rounds(), isValidator }
+  }
 
   /** Notes whose a connection is; a muxer is not told. */
   secured({ connection, remotePeer, streamMuxer }: SecuredConnection): void {

@@ -115,7 +115,7 @@ function createNode(
   hasRoom: (peerId: PeerId) => boolean,
   connectionsMost: number,
 ): Promise<Libp2p> {
-  const guard = new MuxerGuard()
+  const guard = new MuxerGuard(peerId => options.isAdmitted(peerId) === 'validator')
   const strangers = new Strangers(Math.min(networkLimits.pendingConnections, connectionsMost / 4))
   return createLibp2p({
     start: false,

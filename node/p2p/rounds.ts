@@ -6,6 +6,14 @@ import { networkLimits } from './limits.ts'
 
 type Paused = Pick<MessageStream, 'resume' | 'readBufferLength'>
 
+export function resumeIfOpen(connection: Paused): void {
+  try {
+    connection.resume()
+  } catch {
+    // it has closed meanwhile
+  }
+}
+
 export class Rounds {
   readonly #waiting = new Set<Paused>()
   #spentMs = 0
@@ -32,16 +40,12 @@ export class Rounds {
     this.#next = undefined
     this.#spentMs = 0
     const waiting = [...this.#waiting]
-    // Honest peers send little, and go first in every other round. In the others nobody is overtaken.
+    // A short message need not wait for bulk. In every other round nobody is overtaken.
     if (++this.#count % 2 === 0) waiting.sort((a, b) => a.readBufferLength - b.readBufferLength)
     for (const connection of waiting) {
       if (this.isFull) return
       this.#waiting.delete(connection)
-      try {
-        connection.resume()
-      } catch {
-        // it has closed meanwhile
-      }
+      resumeIfOpen(connection)
     }
   }
 }

@@ -49,9 +49,9 @@ export async function createTestHost(
   return { host, events }
 }
 
-/** Starts one of `count` hosts that admit each other as validators. */
-export async function startHost(number: number, count = 2): Promise<Host> {
-  const { host } = await createTestHost(number, validators(count))
+/** Starts one of two hosts that admit each other as validators. */
+export async function startHost(number: number): Promise<Host> {
+  const { host } = await createTestHost(number, validators(2))
   await host.start()
   return host
 }
