@@ -51,6 +51,7 @@ beforeEach(async () => {
   server.post('/notes', { config: ofUsers }, request => request.body)
   server.post('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, inVain)
   server.post('/ruin', { config: { ...ofUsers, work: () => 30_000 } }, inVain)
+  server.get('/costly', { config: { access: ['vendor'], work: () => 30_000 } }, () => ({}))
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
   server.get('/statement', { config: ofUsers }, () => ({ text: 'x'.repeat(17 * 1024 * 1024) }))
   server.get('/news', { config: { access: ['user', 'vendor'] } }, () => new Promise(end => scans.push(end)))
@@ -90,8 +91,8 @@ const announced: ClientRequest[] = []
 const announce = (by: Identity | undefined, bytes: number, to: PartyName = bank): Promise<string> =>
   sendHeaders(by ? headersOfOrder(by, bytes, to) : {}, bytes)
 
-const headersOfOrder = (by: Identity, bytes: number, to: PartyName = bank, time = Date.now()): Record<string, string> =>
-  signRequest(by, to, { method: 'POST', path: '/orders', body: Buffer.alloc(bytes, '1') }, { time }).headers
+const headersOfOrder = (by: Identity, bytes: number, to: PartyName = bank): Record<string, string> =>
+  signRequest(by, to, { method: 'POST', path: '/orders', body: Buffer.alloc(bytes, '1') }).headers
 
 function sendHeaders(signed: Record<string, string>, bytes: number): Promise<string> {
   return new Promise(resolve => {
@@ -198,18 +199,23 @@ describe('a service', () => {
     await all
   })
 
-  it.each([
-    ['a request', () => Array(3).fill(headersOfOrder(vendor, 7_000_000))],
-    [
-      'requests from before its start',
-      () => [1, 2, 3].map(() => headersOfOrder(vendor, 7_000_000, bank, Date.now() - 200_000)),
-    ],
-  ])("takes nothing of a vendor's share for repeating %s", async (_, record) => {
-    const repeated = record()
-    const refusals = [...repeated, ...repeated].map(headers => sendHeaders(headers, 7_000_000))
-    expect(await Promise.race(refusals)).toBe('rate_limited')
+  it("takes nothing of a vendor's share for copies of its request, and little of anybody's", async () => {
+    const headers = headersOfOrder(vendor, 7_000_000)
+    void sendHeaders(headers, 7_000_000)
+    await once(server.server, 'request')
+    expect(await sendHeaders(headers, 7_000_000)).toBe('rate_limited')
     const order = { text: 'x'.repeat(3_000_000) }
     expect(await ask(vendor, 'POST', '/orders', order, 20_000)).toEqual(order)
+  })
+
+  it('has no user wait for copies', async () => {
+    vi.useFakeTimers({ toFake: ['performance'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const repeated = recorded(vendor, 'GET', '/costly')
+    await repeated()
+    vi.advanceTimersByTime(5_000)
+    expect([await repeated(), await recorded(mallory, 'POST', '/ruin')()]).toEqual([200, 400])
+    for (let count = 0; count < 2; count++) await ask(bob, 'GET', '/status', undefined, 20_000)
   })
 
   it('keeps room for the bodies of a vendor when users have taken the rest', async () => {

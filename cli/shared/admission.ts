@@ -48,6 +48,8 @@ const capacity = {
   work: 10_000,
   /** The same for unsigned and refused requests. They share it by address, and one person can have thousands. */
   strangersWork: 5_000,
+  /** And for copies, which an honest caller sends only after a broken connection. */
+  copiesWork: 2_000,
   /** Time over which bursts are averaged. Nobody can occupy a service for longer. */
   workMemoryMs: 1_000,
   /** Bytes of request bodies in memory. */
@@ -91,22 +93,31 @@ function nameOf({ caller, isCopy, ip }: FastifyRequest): string {
   return isCopy ? `copy of ${caller.facts.fingerprint}` : caller.facts.fingerprint
 }
 
-/** Users are many and copies cost nothing. Neither may keep a till from contesting a close. */
-const isOfCrowd = ({ caller, isCopy }: FastifyRequest): boolean => isCopy || caller?.role === 'user'
+/** Open requests, and the bytes of their bodies. */
+interface Room {
+  readonly requests: Shares
+  readonly bodyBytes: Shares
+}
+
+/** Most open requests are long polls. Their connections are protected, so all rooms together must leave some for new ones. */
+const createRoom = (part: number): Room => ({
+  requests: new Shares((part * connectionsMax()) / 2, modest.requests),
+  bodyBytes: new Shares(part * capacity.bodyBytes, modest.bodyBytes),
+})
 
 export class Admission {
   readonly #identity: Identity
   readonly #checks: CertificateChecks
   readonly #protect: (socket: FastifyRequest['socket']) => () => void
-  readonly #crowdsWork = new BudgetQueue(capacity.work, capacity.workMemoryMs)
+  /** Users have a budget of their own. There are many, and together they could keep a till from contesting their closes. */
+  readonly #usersWork = new BudgetQueue(capacity.work, capacity.workMemoryMs)
   readonly #work = new BudgetQueue(capacity.work, capacity.workMemoryMs)
   readonly #strangersWork = new BudgetQueue(capacity.strangersWork, capacity.workMemoryMs)
-  /** Most of them are long polls. Their connections are protected, so they must leave room for new ones. */
-  readonly #openRequests = new Shares(connectionsMax() / 2, modest.requests)
-  readonly #bodyBytes = new Shares(capacity.bodyBytes, modest.bodyBytes)
-  /** For vendors, banks and auditors, when the crowd has left nothing of the two above. */
-  readonly #reservedRequests = new Shares(connectionsMax() / 16, modest.requests)
-  readonly #reservedBytes = new Shares(capacity.bodyBytes / 4, modest.bodyBytes)
+  readonly #copiesWork = new BudgetQueue(capacity.copiesWork, capacity.workMemoryMs)
+  readonly #room = createRoom(1)
+  /** Closed to users, for the same reason. Others use it when they get no more of the first. */
+  readonly #spareRoom = createRoom(1 / 8)
+  readonly #copiesRoom = createRoom(1 / 16)
   readonly #unread = new Map<string, Map<Socket, number>>()
   readonly #scanClock = new SharedClock()
   readonly #stopwatch = new Stopwatch()
@@ -117,7 +128,6 @@ export class Admission {
   readonly #refusals = new RequestMemory({ callers: 4_096, ofCaller: 256 })
   /** A till can have 1,024 calls on their way, and they arrive in any order. */
   readonly #seen = new RequestMemory({ callers: 512, ofCaller: 2_048 })
-  readonly #startedAt = Date.now()
   readonly #handlers = new WeakMap<FastifyRequest, Promise<unknown>>()
   readonly #scans = new TurnOfEach<string>()
 
@@ -267,12 +277,18 @@ export class Admission {
 
   /** Notes a request, and returns whether it may have come before. A user would get a second share by repeating its own. */
   #isCopy({ role }: Certificate, signed: ReceivedRequest): boolean {
-    return role !== 'user' && (signed.facts.time < this.#startedAt || !this.#seen.add(signed))
+    return role !== 'user' && !this.#seen.add(signed)
   }
 
-  #budgetOf(request: FastifyRequest): BudgetQueue {
-    if (!request.caller) return this.#strangersWork
-    return isOfCrowd(request) ? this.#crowdsWork : this.#work
+  #budgetOf({ caller, isCopy }: FastifyRequest): BudgetQueue {
+    if (!caller) return this.#strangersWork
+    if (isCopy) return this.#copiesWork
+    return caller.role === 'user' ? this.#usersWork : this.#work
+  }
+
+  #roomsOf({ caller, isCopy }: FastifyRequest): Room[] {
+    if (isCopy) return [this.#copiesRoom]
+    return caller?.role === 'user' ? [this.#room] : [this.#room, this.#spareRoom]
   }
 
   /**
@@ -296,12 +312,16 @@ export class Admission {
   #hold(request: FastifyRequest, bytes: number, { raw }: FastifyReply): void {
     // its reply would never close
     if (raw.req.socket.destroyed) throw hungUp()
-    const name = nameOf(request)
-    const take = (amount: number, common: Shares, reserved: Shares) =>
-      common.take(name, amount) ?? (isOfCrowd(request) ? undefined : reserved.take(name, amount))
-    const endRequest = take(1, this.#openRequests, this.#reservedRequests)
+    const take = (what: keyof Room, amount: number): (() => void) | undefined => {
+      for (const room of this.#roomsOf(request)) {
+        const free = room[what].take(nameOf(request), amount)
+        if (free) return free
+      }
+      return undefined
+    }
+    const endRequest = take('requests', 1)
     if (!endRequest) throw tooMuch('open requests')
-    const freeBody = take(bytes, this.#bodyBytes, this.#reservedBytes)
+    const freeBody = take('bodyBytes', bytes)
     if (!freeBody) {
       endRequest()
       throw tooMuch('bytes')
