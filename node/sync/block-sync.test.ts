@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, it, vi } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import { encodeBlock } from '../../proto/chain.ts'
 import { decodeFinality, encodeFinality } from '../../proto/finality.ts'
 import type { Genesis } from '../../proto/genesis.ts'
@@ -33,6 +33,7 @@ async function catchUp(
 ): Promise<number[]> {
   const blamed: number[] = []
   const { executor, home } = behind
+  let isStopped = false
   await new Promise<void>((resolve, reject) => {
     const fetcher = new Fetcher({
       request: (peer, request) => peers[peer]!(request),
@@ -48,10 +49,11 @@ async function catchUp(
       write: operations => home.database.write(operations, { sync: true }),
       committing: () => [],
       committed: () => {},
-      exclusive: task => void task().catch(reject),
+      exclusive: task => void (isStopped || task().catch(reject)),
       blame: peer => blamed.push(peer),
       progress: height => {
         if (height < target) return
+        isStopped = true
         fetcher.stop()
         resolve()
       },
@@ -159,8 +161,41 @@ describe('catching up', () => {
       return { ...response, blocks: response.blocks.with(-1, { block, records: [forged] }) }
     }
     const follow = vi.spyOn(behind.executor, 'follow')
-    expect(await catchUp(behind, ahead, [liar, request => ahead.answer(request)], 1)).toEqual([0])
+    expect(new Set(await catchUp(behind, ahead, [liar, request => ahead.answer(request)], 1))).toEqual(new Set([0]))
     expect(follow).toHaveBeenCalledTimes(1)
+  })
+
+  describe('in many runs', () => {
+    const height = 8
+    let ahead: TestLedger
+    beforeEach(async () => {
+      ahead = await TestLedger.open(genesis)
+      for (let i = 0; i < height; i++) await ahead.extend([ahead.publication(1)])
+      await ahead.finalize()
+    })
+    const oneBlock: Peer = request => ahead.answer(request.type === 'range' ? { ...request, bytes: 1 } : request)
+
+    it('asks for the next before it has executed one, and for none beyond its target', async () => {
+      const behind = await TestLedger.open(genesis)
+      const leads: number[] = []
+      const honest: Peer = request => {
+        if (request.type === 'range') leads.push(request.fromHeight - behind.height)
+        return oneBlock(request)
+      }
+      expect(await catchUp(behind, ahead, [honest])).toEqual([])
+      expect(leads).toEqual([1, ...Array(height - 1).fill(2)])
+    })
+
+    it('lets a liar spoil one answer of another peer at most, and does not blame that peer', async () => {
+      const liar: Peer = async request => {
+        const range = (await oneBlock(request)) as Range
+        const record = range.blocks[0]?.records[0]
+        return record ? withRecords(range, [Uint8Array.from(record).fill(0, -8)]) : range
+      }
+      const honest = vi.fn(oneBlock)
+      expect(new Set(await catchUp(await TestLedger.open(genesis), ahead, [liar, honest]))).toEqual(new Set([0]))
+      expect(honest).toHaveBeenCalledTimes(height + 1)
+    })
   })
 
   it('reports no progress that is not on its disk', async () => {
@@ -201,7 +236,7 @@ describe('catching up', () => {
       const proof = { outcome, finality: encodeFinality(chain.finality(chain.mustHave(1))!) }
       return { type: 'range', blocks: [{ block: encodeBlock(block), records: [records.get(1)!.bytes] }], proof }
     }
-    expect(await catchUp(await TestLedger.open(genesis), ahead, [exhausted, honest], 1)).toEqual([0])
+    expect(new Set(await catchUp(await TestLedger.open(genesis), ahead, [exhausted, honest], 1))).toEqual(new Set([0]))
     const restarted = await interrupted.restart()
     expect(await catchUp(restarted, ahead, [request => interrupted.answer(request), honest])).toEqual([])
     provesAllUpTo(restarted, 2_100)

@@ -65,69 +65,84 @@ export class BlockSync {
     this.#ports = ports
   }
 
-  /** Fetches blocks until the one that this certificate finalizes is final here. */
+  /**
+   * Fetches blocks until the one that this certificate finalizes is final here. Each run comes from the next peer, so
+   * that none carries the whole load or can hold this node back.
+   */
   to(certificate: QuorumCertificate): void {
     this.#target = Math.max(this.#target, certificate.view)
     const { executor, fetcher } = this.#ports
     let bytes = runBytesFirst
     let asked = bytes
+    /** The run that is executed while the next one is on its way. */
+    let current: { readonly height: number; readonly hasMoved: Promise<boolean> } | undefined
+    /** Ends with the first run that fails. Otherwise a liar could spoil every answer that follows one of its own. */
+    let asksAhead = true
     fetcher.pursue(
       'catch-up',
       undefined,
       () => executor.tip.block.header.view < this.#target,
       slowness => {
         asked = Math.min(bytes, runBytes / 2 ** slowness)
-        return { type: 'range', fromHeight: executor.tip.block.header.height + 1, bytes: asked }
+        const fromHeight = Math.max(executor.tip.block.header.height, current?.height ?? 0) + 1
+        return { type: 'range', fromHeight, bytes: asked }
       },
+      // Never `done`: the target may have moved by the time the fetcher hears of it.
       async (peer, response) => {
-        // A false signature at the end of a run wastes the execution of all blocks before it.
-        if (response.type === 'range' && response.blocks.length > 1 && bytesIn(response) > asked)
-          throw new MupibError('too_large', 'a longer run than asked for')
-        // Never `done`: the target may have moved by the time the fetcher hears of it.
-        if (!(await this.#takeRun(peer, response))) return 'next'
+        const run = this.#verifyOrBlame(peer, response, asked)
+        const before = current
+        current = undefined
+        if (before && !(await before.hasMoved)) {
+          // This run would leave a gap, which is not its sender's fault.
+          asksAhead = false
+          return 'next'
+        }
+        if (!run) return 'next'
+        const hasMoved = this.#take(peer, run)
+        const { height, view } = run.blocks.at(-1)!.block.header
+        if (asksAhead && view < this.#target) current = { height, hasMoved }
+        else if (!(await hasMoved)) return 'next'
         bytes = 2 * Math.max(bytes, bytesIn(response))
         return 'progress'
       },
     )
   }
 
-  /**
-   * Returns whether a run moved the tip. The next one comes from the next peer, so that none carries the whole load or
-   * can hold this node back.
-   */
-  async #takeRun(peer: number, response: FetchResponse): Promise<boolean> {
-    let run: Run | undefined
+  #verifyOrBlame(peer: number, response: FetchResponse, askedBytes: number): Run | undefined {
     try {
-      run = this.#verify(response)
+      return this.#verify(response, askedBytes)
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
       this.#ports.blame(peer, `catch-up: ${error.message}`)
+      return undefined
     }
-    if (!run) return false
-    const verified = run
-    return new Promise((resolve, reject) => {
+  }
+
+  /** Executes and stores a run, and returns whether it moved the tip. An error that is not the peer's stops the loop. */
+  #take(peer: number, run: Run): Promise<boolean> {
+    return new Promise(resolve => {
       this.#ports.exclusive(async () => {
+        let inputs: Input[] = []
         try {
-          const inputs = await this.#apply(verified).finally(() => this.#ports.executor.forgetFollowed())
-          resolve(inputs.length > 0)
-          return inputs
+          inputs = await this.#apply(run)
         } catch (error) {
-          const code = codeOf(error)
-          if (isSendersFault(code)) {
-            this.#ports.blame(peer, `catch-up: ${(error as Error).message}`)
-            resolve(false)
-            return []
-          }
-          reject(error)
-          throw error
+          if (!isSendersFault(codeOf(error))) throw error
+          this.#ports.blame(peer, `catch-up: ${(error as Error).message}`)
+        } finally {
+          this.#ports.executor.forgetFollowed()
+          resolve(inputs.length > 0)
         }
+        return inputs
       })
     })
   }
 
   /** Checks the run by itself: blocks linked by digest up to one that is proved final, each with its records. */
-  #verify(response: FetchResponse): Run | undefined {
+  #verify(response: FetchResponse, askedBytes: number): Run | undefined {
     if (response.type !== 'range') throw new MupibError('bad_proof', 'another answer than asked for')
+    // A false signature at the end of a run wastes the execution of all blocks before it.
+    if (response.blocks.length > 1 && bytesIn(response) > askedBytes)
+      throw new MupibError('too_large', 'a longer run than asked for')
     if (!response.proof) return undefined
     const { outcome } = response.proof
     const finality = decodeFinality(response.proof.finality)
