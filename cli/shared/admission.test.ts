@@ -45,13 +45,14 @@ beforeEach(async () => {
   server.get('/status', { config: { access: 'anyone' } }, () => ({ state: 'running' }))
   server.post(
     '/orders',
-    { config: { access: ['user', 'vendor'] }, bodyLimit: bodyLimits.batch },
+    { config: { access: ['user', 'vendor', 'self'] }, bodyLimit: bodyLimits.batch },
     request => request.body,
   )
   server.post('/notes', { config: ofUsers }, request => request.body)
-  server.post('/proofs', { config: { ...ofUsers, work: () => 3_000 } }, inVain)
+  server.post('/proofs', { config: { ...ofUsers, work: () => 1_500 } }, inVain)
   server.post('/ruin', { config: { ...ofUsers, work: () => 30_000 } }, inVain)
   server.get('/costly', { config: { access: ['vendor'], work: () => 30_000 } }, () => ({}))
+  server.get('/share', { config: { access: ['user', 'vendor'], work: () => 3_000 } }, () => ({}))
   server.get('/padding', { config: ofUsers }, () => Array(200_000).fill({}))
   server.get('/statement', { config: ofUsers }, () => ({ text: 'x'.repeat(17 * 1024 * 1024) }))
   server.get('/news', { config: { access: ['user', 'vendor'] } }, () => new Promise(end => scans.push(end)))
@@ -266,7 +267,10 @@ describe('a service', () => {
 
   it('parses no body with a huge number of values, nor does its caller', async () => {
     const refused = { code: 'too_large' }
-    await expect(ask(bob, 'POST', '/orders', Array(200_000).fill({}), 20_000)).rejects.toMatchObject(refused)
+    const values = Array(40_000).fill(0)
+    await expect(ask(bob, 'POST', '/orders', values, 20_000)).rejects.toMatchObject(refused)
+    expect(await ask(operator, 'POST', '/orders', values, 20_000)).toEqual(values)
+    await expect(ask(operator, 'POST', '/orders', Array(200_000).fill({}), 20_000)).rejects.toMatchObject(refused)
     await expect(ask(bob, 'GET', '/padding', undefined, 20_000)).rejects.toMatchObject(refused)
   })
 
@@ -344,6 +348,21 @@ describe('a service', () => {
     onTestFinished(() => void vi.useRealTimers())
     for (const user of [mallory, bob]) await expect(ask(user, 'POST', '/ruin', {}, 20_000)).rejects.toThrow('in vain')
     for (let count = 0; count < 2; count++) await ask(vendor, 'GET', '/status', undefined, 20_000)
+  })
+
+  it('gives users half the time that other parties get', async () => {
+    vi.useFakeTimers({ toFake: ['performance'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const order: string[] = []
+    await ask(bob, 'GET', '/share', undefined, 20_000)
+    const arrived = once(server.server, 'request')
+    const again = ask(bob, 'GET', '/share', undefined, 20_000).then(() => order.push('user'))
+    await arrived
+    for (let count = 0; count < 2; count++) await ask(vendor, 'GET', '/share', undefined, 20_000)
+    order.push('vendor')
+    vi.advanceTimersByTime(5_000)
+    await again
+    expect(order).toEqual(['vendor', 'user'])
   })
 
   it('does nothing for a caller that has hung up while it waited for its turn', async () => {

@@ -44,8 +44,10 @@ declare module 'fastify' {
 
 /** What all callers of a service share. */
 const capacity = {
-  /** Units of work per second, for users and again for other parties. One is about a signature check, of which a core does some 10,000. */
+  /** Units of work per second. One is about a signature check, of which a core does some 10,000. */
   work: 10_000,
+  /** The same for users, who are many. With a whole core they would leave a till no time to contest their closes. */
+  usersWork: 5_000,
   /** The same for unsigned and refused requests. They share it by address, and one person can have thousands. */
   strangersWork: 5_000,
   /** And for copies, which an honest caller sends only after a broken connection. */
@@ -71,8 +73,11 @@ export const refusalWork = 15
 /** Encoding and signing a long reply. */
 const replyWorkPerByte = 1 / 4_096
 
-/** Elements and fields in a body. Parsing them takes some 30 ms, or ten times as long if all are fields with different names. */
-const bodyValuesMax = 2 ** 17
+/**
+ * Elements and fields in a body. If all are fields with different names, each takes 3 µs, and nobody else is served
+ * meanwhile. A megabyte of payments has fewer than 30,000; the operator submits more.
+ */
+const bodyValuesMax = { party: 2 ** 15, operator: 2 ** 17 } as const
 
 const workIn = (ms: number): number => (ms * capacity.work) / 1_000
 
@@ -109,13 +114,12 @@ export class Admission {
   readonly #identity: Identity
   readonly #checks: CertificateChecks
   readonly #protect: (socket: FastifyRequest['socket']) => () => void
-  /** Users have a budget of their own. There are many, and together they could keep a till from contesting their closes. */
-  readonly #usersWork = new BudgetQueue(capacity.work, capacity.workMemoryMs)
+  readonly #usersWork = new BudgetQueue(capacity.usersWork, capacity.workMemoryMs)
   readonly #work = new BudgetQueue(capacity.work, capacity.workMemoryMs)
   readonly #strangersWork = new BudgetQueue(capacity.strangersWork, capacity.workMemoryMs)
   readonly #copiesWork = new BudgetQueue(capacity.copiesWork, capacity.workMemoryMs)
   readonly #room = createRoom(1)
-  /** Closed to users, for the same reason. Others use it when they get no more of the first. */
+  /** Closed to users, who could otherwise keep a till out. Others use it when they get no more of the first. */
   readonly #spareRoom = createRoom(1 / 8)
   readonly #copiesRoom = createRoom(1 / 16)
   readonly #unread = new Map<string, Map<Socket, number>>()
@@ -171,7 +175,7 @@ export class Admission {
     const body = await readBody(request, payload)
     await this.#turn(request, 0)
     try {
-      return parseBounded(body, bodyValuesMax)
+      return parseBounded(body, bodyValuesMax[this.#isSelf(request.caller!) ? 'operator' : 'party'])
     } catch (error) {
       if (error instanceof MupibError) throw error
       throw new MupibError('bad_input', `the body is not JSON: ${(error as Error).message}`)
