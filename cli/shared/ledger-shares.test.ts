@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
+import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { createAmount } from '../../proto/money.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
@@ -47,7 +48,7 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
       await bank.takeBack(returnWith(net.ledger.network, key, tokens))
     })
   }
-  expect(await greedy('alice')).toEqual(['rate_limited', 8])
+  expect(await greedy('alice')).toEqual(['rate_limited', 7])
   expect(await greedy('bob')).toEqual(['rate_limited', 4])
 
   const [client, vendor] = [userKey('carol'), userKey('shop')]
@@ -66,6 +67,29 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
   const { openChannels } = await bank.books()
   await expect(openAndClose()).rejects.toMatchObject({ code: 'rate_limited' })
   expect((await bank.books()).openChannels).toEqual(openChannels)
+})
+
+it('nor so that a vendor cannot contest a close', async () => {
+  const net = await createTestNetwork(4, [], {}, { clientBytesPerDay: 100_000 })
+  const bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
+  onTestFinished(() => bank.close().then(() => net.close()))
+  await openAccount(bank, net, 'vendor', 'shop')
+  const [client, vendor] = [userKey('erin'), userKey('shop')]
+  await openAccount(bank, net, 'user', 'erin', 100_000, client)
+  const channel = createTestChannel(
+    { client, vendor, bank: keyOf('bank') },
+    { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000, unit: 1n },
+  )
+  await bank.openChannel(channel)
+  await bank.channels.close(channel.channel, channel.byClient(0), toHex(client.publicKey))
+  for (const name of ['first', 'second']) {
+    await openAccount(bank, net, 'user', name, 1_000)
+    await bank.issueFinal({ holder: userKey(name).publicKey, count: 1_000 })
+  }
+  const close = (claim: ChannelClaim) => bank.channels.close(channel.channel, claim, toHex(vendor.publicKey))
+  await expect(close(channel.joint(5))).rejects.toMatchObject({ code: 'rate_limited' })
+  await close(channel.byVendor(5))
+  expect(bank.channels.show(channel.channel).status).toMatchObject({ state: 'settled', index: 5 })
 })
 
 it('nor by opening many channels before the first is decided', async () => {
@@ -100,8 +124,8 @@ it('nobody uses up what an auditor may add to the ledger in a day', async () => 
       await auditor.queues.flush(user.key)
     })
   }
-  expect(await greedy()).toEqual(['rate_limited', 19])
-  expect(await greedy()).toEqual(['rate_limited', 10])
+  expect(await greedy()).toEqual(['rate_limited', 17])
+  expect(await greedy()).toEqual(['rate_limited', 9])
   await auditor.close()
   await world.close()
 })

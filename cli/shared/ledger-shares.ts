@@ -11,18 +11,31 @@ const dayMs = 86_400_000
 const recordOverhead = 4_096
 /** The most that each byte of a record adds, because the state holds parts of some records again. */
 const copiesMax = 2.5
+/** The part that only vendors' claims can use. Users who have used up the rest could otherwise close their channels at 0. */
+const claimsPart = 1 / 8
+
+const addedBytes = (recordBytes: number): number => recordOverhead + copiesMax * recordBytes
 
 export class LedgerShares {
   readonly #budget: Budget
+  readonly #claims: Budget
 
   constructor({ limits }: Pick<Genesis, 'limits'>) {
-    this.#budget = new Budget((limits.clientBytesPerDay * 1_000) / dayMs, dayMs)
+    const perSecond = (limits.clientBytesPerDay * 1_000) / dayMs
+    this.#budget = new Budget((1 - claimsPart) * perSecond, dayMs)
+    this.#claims = new Budget(claimsPart * perSecond, dayMs)
   }
 
   /** Counts a record of about this many bytes against somebody's share. Throws `rate_limited`. */
   take(customer: string, recordBytes: number): void {
     this.check(customer)
     this.count(customer, recordBytes)
+  }
+
+  /** The same for a vendor's claim, which has a reserve. */
+  takeClaim(customer: string, recordBytes: number): void {
+    if (this.#budget.spend(customer, addedBytes(recordBytes), performance.now()) === 0) return
+    if (this.#claims.spend(customer, addedBytes(recordBytes), performance.now()) > 0) this.take(customer, recordBytes)
   }
 
   /** Throws `rate_limited` if somebody has used up a share. */
@@ -37,6 +50,6 @@ export class LedgerShares {
 
   /** Counts a record that goes to the ledger in any case, also beyond the share. */
   count(customer: string, recordBytes: number): void {
-    this.#budget.charge(customer, recordOverhead + copiesMax * recordBytes)
+    this.#budget.charge(customer, addedBytes(recordBytes))
   }
 }

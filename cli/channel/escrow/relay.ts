@@ -73,7 +73,8 @@ export class ChannelRelay {
         hint: 'wait for its answer',
       })
     const record = this.#sign(request)
-    if (caller !== '') this.#shares.take(caller, record.bytes.length)
+    if (caller !== '' && isClaim && content.form === 'vendor') this.#shares.takeClaim(caller, record.bytes.length)
+    else if (caller !== '') this.#shares.take(caller, record.bytes.length)
     const answered = this.#client.submit(record)
     this.#submitted.set(name, { content: encoded, answered })
     const forget = (): void => void this.#submitted.delete(name)
