@@ -169,6 +169,15 @@ class SilentService {
 }
 
 describe('a channel of a wallet', () => {
+  it("adds nothing to the till's log by connecting", async () => {
+    const pair = await Pair.start()
+    await pair.open(100)
+    await pair.pay(1)
+    const before = [...pair.till.logged]
+    await pair.pay(1)
+    expect(pair.till.logged).toEqual(before)
+  })
+
   it('is opened, paid and closed: what was paid goes to the vendor, the rest comes back', async () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)

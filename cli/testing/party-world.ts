@@ -19,6 +19,7 @@ import { createAuditorServer } from '../auditor/service.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks, type Identity } from '../shared/identity.ts'
+import type { PartyLog } from '../shared/party-log.ts'
 import {
   paymentDigest,
   presentedFromJson,
@@ -174,6 +175,8 @@ export interface ServedTill {
   /** Present if its config has channels. */
   readonly channels: VendorChannels | undefined
   readonly url: string
+  /** The kinds of what it has logged. */
+  readonly logged: readonly string[]
   stop(): Promise<void>
 }
 
@@ -242,7 +245,9 @@ export class PartyWorld extends BankWorld {
   /** Starts a vendor with the certificate that its folder has. */
   async openTill(folder: string, database?: Database): Promise<ServedTill> {
     const home = openVendorHome(folder)
-    const { till, channels } = await openVendor(home, database ? { database } : {})
+    const logged: string[] = []
+    const log: PartyLog = ({ kind }) => void logged.push(kind)
+    const { till, channels } = await openVendor(home, database ? { database, log } : { log })
     till.failed.catch(() => {})
     const checks = new CertificateChecks(home.roots)
     const server = createVendorServer(till, { identity: identityOf(home), checks }, channels)
@@ -253,7 +258,7 @@ export class PartyWorld extends BankWorld {
       return stopped
     }
     this.onClose(stop)
-    return { till, channels, url, stop }
+    return { till, channels, url, logged, stop }
   }
 
   /** Opens a wallet whose user has this much money at the bank. The same name is the same user again. */
