@@ -1,4 +1,4 @@
-import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { encodeBlock } from '../../proto/chain.ts'
 import { decodeFinality, encodeFinality } from '../../proto/finality.ts'
 import type { Genesis } from '../../proto/genesis.ts'
@@ -169,21 +169,47 @@ describe('catching up', () => {
     const height = 8
     let ahead: TestLedger
     beforeEach(async () => {
+      // no run takes long, however busy the machine
+      vi.useFakeTimers({ toFake: ['performance'] })
+      onTestFinished(() => void vi.useRealTimers())
       ahead = await TestLedger.open(genesis)
       for (let i = 0; i < height; i++) await ahead.extend([ahead.publication(1)])
       await ahead.finalize()
     })
     const oneBlock: Peer = request => ahead.answer(request.type === 'range' ? { ...request, bytes: 1 } : request)
 
-    it('asks for the next before it has executed one, and for none beyond its target', async () => {
-      const behind = await TestLedger.open(genesis)
+    /** Catches up, and returns how far above the tip each request began. */
+    async function leadsOf(behind: TestLedger): Promise<number[]> {
       const leads: number[] = []
       const honest: Peer = request => {
         if (request.type === 'range') leads.push(request.fromHeight - behind.height)
         return oneBlock(request)
       }
       expect(await catchUp(behind, ahead, [honest])).toEqual([])
-      expect(leads).toEqual([1, ...Array(height - 1).fill(2)])
+      return leads
+    }
+
+    it('asks for the next before it has executed one, and for none beyond its target', async () => {
+      expect(await leadsOf(await TestLedger.open(genesis))).toEqual([1, ...Array(height - 1).fill(2)])
+    })
+
+    it('stops asking ahead after one that took long', async () => {
+      const behind = await TestLedger.open(genesis)
+      const follow = behind.executor.follow.bind(behind.executor)
+      vi.spyOn(behind.executor, 'follow').mockImplementationOnce((...given) => {
+        vi.advanceTimersByTime(1_000)
+        return follow(...given)
+      })
+      expect(await leadsOf(behind)).toEqual([1, 2, ...Array(height - 2).fill(1)])
+    })
+
+    it('asks for no more bytes because of an old run', async () => {
+      const behind = await TestLedger.open(genesis)
+      await catchUp(behind, ahead, [oneBlock], 1)
+      const replaying: Peer = () => ahead.answer({ type: 'range', fromHeight: 1, bytes: 1 })
+      const honest = vi.fn(oneBlock)
+      await catchUp(behind, ahead, [replaying, honest])
+      expect(honest.mock.calls[0]).toEqual([{ type: 'range', fromHeight: 2, bytes: 16 * 1024 }])
     })
 
     it('lets a liar spoil one answer of another peer at most, and does not blame that peer', async () => {

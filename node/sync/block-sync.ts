@@ -50,6 +50,8 @@ const runBytes = 2 * 1024 * 1024
  * still has to cross it before any other.
  */
 const runBytesFirst = 16 * 1024
+/** An answer waits while a run is executed, and its sender must not pass for silent. */
+const quickRunMs = 1_000
 
 const bytesIn = (response: FetchResponse): number =>
   response.type === 'range'
@@ -73,34 +75,35 @@ export class BlockSync {
     this.#target = Math.max(this.#target, certificate.view)
     const { executor, fetcher } = this.#ports
     let bytes = runBytesFirst
-    let asked = bytes
+    let asked = { fromHeight: 0, bytes }
     /** The run that is executed while the next one is on its way. */
     let current: { readonly height: number; readonly hasMoved: Promise<boolean> } | undefined
-    /** Ends with the first run that fails. Otherwise a liar could spoil every answer that follows one of its own. */
+    /** Ends with the first run that fails or is slow. Otherwise a liar could spoil every answer that follows one of its own. */
     let asksAhead = true
     fetcher.pursue(
       'catch-up',
       undefined,
       () => executor.tip.block.header.view < this.#target,
       slowness => {
-        asked = Math.min(bytes, runBytes / 2 ** slowness)
         const fromHeight = Math.max(executor.tip.block.header.height, current?.height ?? 0) + 1
-        return { type: 'range', fromHeight, bytes: asked }
+        asked = { fromHeight, bytes: Math.min(bytes, runBytes / 2 ** slowness) }
+        return { type: 'range', ...asked }
       },
       // Never `done`: the target may have moved by the time the fetcher hears of it.
       async (peer, response) => {
-        const run = this.#verifyOrBlame(peer, response, asked)
+        const run = this.#verifyOrBlame(peer, response, asked.bytes)
         const before = current
         current = undefined
-        if (before && !(await before.hasMoved)) {
-          // This run would leave a gap, which is not its sender's fault.
-          asksAhead = false
-          return 'next'
-        }
-        if (!run) return 'next'
-        const hasMoved = this.#take(peer, run)
+        // Without the one before, this run would leave a gap, which is not its sender's fault.
+        if ((before && !(await before.hasMoved)) || !run) return 'next'
+        const begun = performance.now()
+        const hasMoved = this.#take(peer, run).then(moved => {
+          asksAhead &&= moved && performance.now() - begun < quickRunMs
+          return moved
+        })
+        const isAsAsked = run.blocks[0]!.block.header.height === asked.fromHeight
         const { height, view } = run.blocks.at(-1)!.block.header
-        if (asksAhead && view < this.#target) current = { height, hasMoved }
+        if (asksAhead && isAsAsked && view < this.#target) current = { height, hasMoved }
         else if (!(await hasMoved)) return 'next'
         bytes = 2 * Math.max(bytes, bytesIn(response))
         return 'progress'
