@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
-import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { createAmount } from '../../proto/money.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
@@ -69,7 +68,7 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
   expect((await bank.books()).openChannels).toEqual(openChannels)
 })
 
-it('nor so that a vendor cannot contest a close', async () => {
+it.each(['byVendor', 'joint'] as const)('nor so that a vendor cannot contest a close (%s)', async form => {
   const net = await createTestNetwork(4, [], {}, { clientBytesPerDay: 100_000 })
   const bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
   onTestFinished(() => bank.close().then(() => net.close()))
@@ -86,9 +85,9 @@ it('nor so that a vendor cannot contest a close', async () => {
     await openAccount(bank, net, 'user', name, 1_000)
     await bank.issueFinal({ holder: userKey(name).publicKey, count: 1_000 })
   }
-  const close = (claim: ChannelClaim) => bank.channels.close(channel.channel, claim, toHex(vendor.publicKey))
-  await expect(close(channel.joint(5))).rejects.toMatchObject({ code: 'rate_limited' })
-  await close(channel.byVendor(5))
+  const closeAs = (key: Uint8Array) => bank.channels.close(channel.channel, channel[form](5), toHex(key))
+  await expect(closeAs(client.publicKey)).rejects.toMatchObject({ code: 'rate_limited' })
+  await closeAs(vendor.publicKey)
   expect(bank.channels.show(channel.channel).status).toMatchObject({ state: 'settled', index: 5 })
 })
 

@@ -8,6 +8,7 @@ import { createLru } from '../../../node/lru.ts'
 import type { WriteOp } from '../../../node/storage/database.ts'
 import { stoppedError, type Turn } from '../../../node/turn.ts'
 import { withResolvers } from '../../../node/with-resolvers.ts'
+import { toHex } from '../../../proto/bytes.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import { channelDigest } from '../../../proto/channel/terms.ts'
@@ -183,7 +184,8 @@ export class ChannelBook {
     const refusal =
       claimRefusal({ terms, status }, claim, time) ?? this.#late.get(name) ?? proofRefusal({ channel, terms }, claim)
     if (refusal) throw refusedError(channel, refusal)
-    const { answer, verdict, height } = await this.submit({ channel, content: claim }, caller)
+    const isVendors = caller === toHex(terms.vendor)
+    const { answer, verdict, height } = await this.submit({ channel, content: claim, isVendors }, caller)
     if (verdict.refusal === undefined) return answer
     if (verdict.refusal === 'too_late') this.#late.set(name, verdict.refusal)
     // whoever asks about the channel afterwards learns the reason

@@ -25,6 +25,8 @@ const callerRecordsMax = 32
 export interface ChannelRequest {
   readonly channel: Digest
   readonly content: SignedOpening | ChannelClaim
+  /** The caller is the channel's vendor, and loses its money if the claim comes late. */
+  readonly isVendors?: boolean
 }
 
 interface Submitted {
@@ -73,7 +75,7 @@ export class ChannelRelay {
         hint: 'wait for its answer',
       })
     const record = this.#sign(request)
-    if (caller !== '' && isClaim && content.form === 'vendor') this.#shares.takeClaim(caller, record.bytes.length)
+    if (request.isVendors) this.#shares.takeClaim(caller, record.bytes.length)
     else if (caller !== '') this.#shares.take(caller, record.bytes.length)
     const answered = this.#client.submit(record)
     this.#submitted.set(name, { content: encoded, answered })
