@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
@@ -377,6 +377,11 @@ it('users and vendors make evidence of the files that they have', async () => {
   expect(new Set(listed.map(({ kind }) => kind))).toEqual(
     new Set(['double_selling', 'stolen_payload', 'forgery', 'double_spending', 'bank_unpublished']),
   )
+  const config = path.join(dir, 'auditor', 'config.json')
+  const sound = fs.readFileSync(config)
+  onTestFinished(() => fs.writeFileSync(config, sound))
+  fs.writeFileSync(config, '{')
+  expect((await run('evidence', 'list', '--http', http)).errors).toContain('evidence may be missing')
 }, 200_000)
 
 const serialOf = ({ group, index }: LooseToken): string => `bank-${group.publication}-${index}`

@@ -1,7 +1,7 @@
 // Collects evidence over HTTP: validators keep what they saw of each other and of clients, auditors what they found
 // in payments. Shows what can be verified, and what so many validators say that one of them is honest.
 import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { readGenesis } from '../../node/config.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -125,7 +125,7 @@ async function keptByValidators(asked: AskedForEvidence, genesis: Genesis): Prom
 }
 
 /** Returns the homes of the auditors in a network's directory, or the one in this directory. */
-export function auditorHomes(dir: string, genesis: Genesis): PartyHome[] {
+export function auditorHomes(dir: string, genesis: Genesis, onGap?: AskedForEvidence['onGap']): PartyHome[] {
   const inside = readdirSync(dir, { withFileTypes: true }).filter(entry => entry.isDirectory())
   const folders = [dir, ...inside.map(({ name }) => join(dir, name))]
   return folders.flatMap(folder => {
@@ -134,9 +134,11 @@ export function auditorHomes(dir: string, genesis: Genesis): PartyHome[] {
       const home = openAuditorHome(folder)
       return home.network === genesisHash(genesis) ? [home] : []
     } catch (error) {
-      // somebody else's folder
-      if (error instanceof MupibError) return []
-      throw error
+      if (!(error instanceof MupibError)) throw error
+      // most folders are somebody else's
+      if (genesis.members.some(({ role, name }) => role === 'auditor' && name === basename(folder)))
+        onGap?.(`evidence may be missing: ${error.message}`)
+      return []
     }
   })
 }
@@ -144,7 +146,7 @@ export function auditorHomes(dir: string, genesis: Genesis): PartyHome[] {
 /** Returns the findings of auditors whose keys are in the directory. Skips those that do not answer. */
 async function foundByAuditors(asked: AskedForEvidence, genesis: Genesis): Promise<object[]> {
   const answers = await Promise.allSettled(
-    auditorHomes(asked.dir, genesis).map(async home => {
+    auditorHomes(asked.dir, genesis, asked.onGap).map(async home => {
       const { base } = serviceNamed(home.servicesFile, home.name, 'auditor')
       return ownService(identityOf(home), base, { limitMs: silentMs })<object[]>('GET', '/findings')
     }),
