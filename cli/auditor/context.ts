@@ -67,7 +67,7 @@ export class Context {
     this.store = new AuditorStore(database)
     this.trust = new TrustStore(database)
     this.money = new MoneyStore(database)
-    this.shares = new LedgerShares(home.genesis)
+    this.shares = new LedgerShares(home.genesis, database)
     this.salesWindow = new SalesWindow(this.store, home.genesis.timing.paymentMs)
     this.failed.catch(() => {})
   }

@@ -270,6 +270,7 @@ export class Queues {
     try {
       const start = performance.now()
       const answer = await this.#parts.client.submit(record)
+      this.#context.shares.countAnswer(user.name, record.bytes.length, answer.answer)
       this.#decided(user, answer, performance.now() - start)
     } catch (error) {
       // There is no certified refusal for a dead certificate that has used up its share; f+1 validators say so.

@@ -128,7 +128,8 @@ export class Bank {
     const books: DecisionBooks<BankSequence> = {
       decided: async (kind, number, kept, operations) => {
         if (kind === 'return') {
-          const { record } = context.records.record('return', number)!
+          const { record, bytes } = context.records.record('return', number)!
+          context.shares.countAnswer(toHex(record.user), bytes.length, kept.answer)
           await this.#returns.refund(record, kept, operations)
           return this.#refunded([record.user])
         }

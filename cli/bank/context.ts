@@ -55,7 +55,7 @@ export class Context {
     this.accounts = new AccountStore(database)
     this.channels = new ChannelStore(database)
     this.reputations = new ReputationStore(database, this.accounts)
-    this.shares = new LedgerShares(home.genesis)
+    this.shares = new LedgerShares(home.genesis, database)
     this.#database = database
     this.#keys = validatorKeys(home.genesis)
     this.failed.catch(() => {})

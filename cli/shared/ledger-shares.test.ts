@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
@@ -11,6 +12,7 @@ import { openAccount } from '../testing/bank.ts'
 import { returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { toMupibError } from './errors.ts'
 import { LedgerShares } from './ledger-shares.ts'
+import { Budget } from './shares.ts'
 
 let net: TestNetwork
 let bank: Bank
@@ -129,9 +131,64 @@ it('nobody uses up what an auditor may add to the ledger in a day', async () => 
   await world.close()
 })
 
+describe('verdicts count, however long a holder makes them', () => {
+  /** Returns what is counted for a record, as a multiple of what the ledger charges for its bytes and verdicts (E8). */
+  async function countedOfCharged(decide: (world: AuditorWorld) => Promise<() => Promise<unknown>>): Promise<number> {
+    const world = await AuditorWorld.start(1_000n)
+    onTestFinished(() => world.close())
+    const submit = await decide(world)
+    const [charge, submitted] = [vi.spyOn(Budget.prototype, 'charge'), vi.spyOn(LedgerShares.prototype, 'countAnswer')]
+    onTestFinished(() => void vi.restoreAllMocks())
+    await submit()
+    const [, recordBytes, { transactionLeaves }] = submitted.mock.calls[0]!
+    const counted = charge.mock.calls.reduce(
+      (sum, [caller, bytes]) => sum + (caller === submitted.mock.calls[0]![0] ? bytes : 0),
+      0,
+    )
+    return counted / (recordBytes + 3 * Buffer.concat(transactionLeaves).length)
+  }
+
+  it('of small payments', async () => {
+    const ratio = await countedOfCharged(async world => {
+      const [auditor, user] = [await world.auditor({}), await world.user(50)]
+      onTestFinished(() => auditor.close())
+      for (const token of user.tokens) await world.buy(auditor, user, [token])
+      return () => auditor.queues.flush(user.key)
+    })
+    expect(ratio).toBeGreaterThan(1)
+  })
+
+  it('of a return that alternates between two publications', async () => {
+    const ratio = await countedOfCharged(async ({ bank, net }) => {
+      const key = userKey('frank')
+      await openAccount(bank, net, 'user', 'frank', 400)
+      const withdraw = async () => (await bank.issueFinal({ holder: key.publicKey, count: 200 })).tokens
+      const [first, second] = [await withdraw(), await withdraw()]
+      const tokens = first.flatMap((token, at) => [token, second[at]!])
+      return () => bank.takeBack(returnWith(net.ledger.network, key, tokens))
+    })
+    expect(ratio).toBeGreaterThan(1)
+  })
+})
+
+it('a restart forgets whose the shares were, but not their sum', async () => {
+  vi.useFakeTimers({ toFake: ['Date'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const database = createMemoryDatabase()
+  const before = new LedgerShares(net.genesis, database)
+  for (const name of ['alice', 'bob', 'dave']) before.take(name, 23_000)
+  for (const name of ['kiosk', 'shop']) before.takeClaim(name, 4_000)
+  await database.write([], { sync: true })
+  const after = new LedgerShares(net.genesis, database)
+  for (const take of [after.take, after.takeClaim])
+    expect(() => take.call(after, 'carol', 1)).toThrow(expect.objectContaining({ code: 'rate_limited' }))
+  vi.advanceTimersByTime(86_400_000)
+  new LedgerShares(net.genesis, database).check('carol')
+})
+
 it('what goes to the ledger beyond a share makes the wait longer', () => {
   const waitAfter = (records: number): number => {
-    const shares = new LedgerShares(net.genesis)
+    const shares = new LedgerShares(net.genesis, createMemoryDatabase())
     shares.check('alice')
     for (let count = 0; count < records; count++) shares.count('alice', 50_000)
     try {

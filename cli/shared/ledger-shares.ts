@@ -1,29 +1,52 @@
 // Shares what a bank or an auditor may add to the ledger in a day (E8) fairly among those for whom it signs records.
 // Somebody who has tokens issued and returned, channels opened and closed, or tokens checked that a bank never published,
-// all day long pays nothing for it and would otherwise use up everybody's part.
+// all day long pays nothing for it and would otherwise use up everybody's part. What is counted here must be no less
+// than what the ledger charges (node/ledger/budget.ts), or validators would refuse vendors' claims as well.
+import type { Database } from '../../node/storage/database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
+import type { RecordAnswer } from '../../proto/wire/client-messages.ts'
+import { decodeJson, encodeJson, put } from './rows.ts'
 import { Budget } from './shares.ts'
+import { actorKey, actorPrefixes } from './store-keys.ts'
 
 const dayMs = 86_400_000
 
-/** The most that a record adds besides its own bytes, in bytes: its block, its answer and its rows. */
-const recordOverhead = 4_096
 /** The most that each byte of a record adds, because the state holds parts of some records again. */
 const copiesMax = 2.5
 /** The part that only vendors' claims can use. Users who have used up the rest could otherwise close their channels at 0. */
 const claimsPart = 1 / 8
+/** The part of a day's budget that a restart may forget. */
+const unsavedPart = 1 / 1_024
 
-const addedBytes = (recordBytes: number): number => recordOverhead + copiesMax * recordBytes
+const spentKey = actorKey(actorPrefixes.ledgerSpent)
+
+/** Bytes that were in use at a time, in milliseconds since 1970. */
+type Spent = Record<'common' | 'claims' | 'time', number>
 
 export class LedgerShares {
-  readonly #budget: Budget
+  readonly #database: Database
+  readonly #common: Budget
   readonly #claims: Budget
+  /** The most that a record adds besides its own bytes and its transactions' verdicts: its block, its answer and its rows. */
+  readonly #overhead: number
+  readonly #unsavedMax: number
+  #unsaved = 0
 
-  constructor({ limits }: Pick<Genesis, 'limits'>) {
+  /** Goes on from the sums in the store, because the ledger remembers them too. */
+  constructor({ limits, validators }: Pick<Genesis, 'limits' | 'validators'>, database: Database) {
     const perSecond = (limits.clientBytesPerDay * 1_000) / dayMs
-    this.#budget = new Budget((1 - claimsPart) * perSecond, dayMs)
+    this.#database = database
+    this.#common = new Budget((1 - claimsPart) * perSecond, dayMs)
     this.#claims = new Budget(claimsPart * perSecond, dayMs)
+    this.#overhead = 3_840 + 64 * validators.length
+    this.#unsavedMax = unsavedPart * limits.clientBytesPerDay
+    const row = database.get(spentKey)
+    if (!row) return
+    const { common, claims, time } = decodeJson<Spent>(row)
+    const left = Math.exp(-Math.max(0, Date.now() - time) / dayMs)
+    this.#common.carryOver(left * common)
+    this.#claims.carryOver(left * claims)
   }
 
   /** Counts a record of about this many bytes against somebody's share. Throws `rate_limited`. */
@@ -34,13 +57,14 @@ export class LedgerShares {
 
   /** The same for a vendor's claim, which has a reserve. */
   takeClaim(customer: string, recordBytes: number): void {
-    if (this.#budget.spend(customer, addedBytes(recordBytes), performance.now()) === 0) return
-    if (this.#claims.spend(customer, addedBytes(recordBytes), performance.now()) > 0) this.take(customer, recordBytes)
+    const isOpen = (budget: Budget): boolean => budget.waitMs(customer, performance.now()) === 0
+    if (isOpen(this.#common) || !isOpen(this.#claims)) this.take(customer, recordBytes)
+    else this.#charge(this.#claims, customer, this.#estimate(recordBytes))
   }
 
   /** Throws `rate_limited` if somebody has used up a share. */
   check(customer: string): void {
-    const retryAfterMs = this.#budget.waitMs(customer, performance.now())
+    const retryAfterMs = this.#common.waitMs(customer, performance.now())
     if (retryAfterMs === 0) return
     throw new MupibError('rate_limited', 'the caller has used up a fair share of what may go to the ledger in a day', {
       hint: `try again in ${Math.ceil(retryAfterMs / 60_000)} min`,
@@ -50,6 +74,27 @@ export class LedgerShares {
 
   /** Counts a record that goes to the ledger in any case, also beyond the share. */
   count(customer: string, recordBytes: number): void {
-    this.#budget.charge(customer, addedBytes(recordBytes))
+    this.#charge(this.#common, customer, this.#estimate(recordBytes))
+  }
+
+  /** Counts what a return or a token block has cost beyond its estimate. Its holder decides how long the verdicts are. */
+  countAnswer(customer: string, recordBytes: number, { transactionLeaves }: RecordAnswer): void {
+    const verdictBytes = transactionLeaves.reduce((sum, { length }) => sum + length, 0)
+    const excess = recordBytes + 3 * verdictBytes - copiesMax * recordBytes
+    if (excess > 0) this.#charge(this.#common, customer, excess)
+  }
+
+  #estimate(recordBytes: number): number {
+    return this.#overhead + copiesMax * recordBytes
+  }
+
+  #charge(budget: Budget, customer: string, bytes: number): void {
+    budget.charge(customer, bytes)
+    this.#unsaved += bytes
+    if (this.#unsaved < this.#unsavedMax) return
+    this.#unsaved = 0
+    const spent: Spent = { common: this.#common.spent(), claims: this.#claims.spent(), time: Date.now() }
+    // if the store fails, so does the write of the record
+    this.#database.write([put(spentKey, encodeJson(spent))], { sync: false }).catch(() => {})
   }
 }

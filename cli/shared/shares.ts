@@ -84,6 +84,17 @@ export class Budget {
     this.#sum += this.#counted(own + units) - this.#counted(own)
   }
 
+  /** Returns what all callers have used. */
+  spent(now = performance.now()): number {
+    this.#age(now)
+    return [...this.#spent.values()].reduce((sum, units) => sum + units, 0)
+  }
+
+  /** Counts what unknown callers have used before. In parts, because one caller counts for half of the total at most. */
+  carryOver(units: number): void {
+    for (let part = 0; part < 4; part++) this.charge(`earlier ${part}`, units / 4)
+  }
+
   /** Returns how much of a caller's usage counts against others: at most the share of a single caller. */
   #counted(spent: number): number {
     return Math.min(spent, this.#total / 2)

@@ -38,6 +38,7 @@ export const actorPrefixes = {
   channelNews: 0x3d, // public key (32), height (8), place in the block (8), channel digest (32) → the state that a party's channel reached there
   channelUnbacked: 0x3e, // channel digest (32) → nothing; a channel of a lost store for whose escrow the books lack the client's money
   unbackedByParty: 0x91, // public key (32), channel digest (32) → nothing; the same, for its client and for its vendor
+  ledgerSpent: 0x92, // nothing → how much of a day's budget on the ledger the customers of a bank or an auditor had used, and when
   channelsRecovered: 0x3f, // nothing → nothing; the store was an old copy once, and takes over channels of the lost one
 
   user: 0x20, // user (32) → the auditor's state for a user: terms, last own block
