@@ -1,7 +1,7 @@
 // Collects evidence over HTTP: validators keep what they saw of each other and of clients, auditors what they found
 // in payments. Shows what can be verified, and what so many validators say that one of them is honest.
 import { readdirSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { readGenesis } from '../../node/config.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -136,7 +136,7 @@ export function auditorHomes(dir: string, genesis: Genesis, onGap?: AskedForEvid
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
       // most folders are somebody else's
-      if (genesis.members.some(({ role, name }) => role === 'auditor' && name === basename(folder)))
+      if (genesis.members.some(({ role, name }) => role === 'auditor' && name === basename(resolve(folder))))
         onGap?.(`evidence may be missing: ${error.message}`)
       return []
     }
