@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -70,7 +71,11 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
   expect((await bank.books()).openChannels).toEqual(openChannels)
 })
 
-it.each(['byVendor', 'joint'] as const)('nor so that a vendor cannot contest a close (%s)', async form => {
+it.each([
+  ['byVendor', 'shop'],
+  ['joint', 'shop'],
+  ['byVendor', 'new key'],
+] as const)('nor so that a vendor cannot contest a close (%s, %s)', async (form, key) => {
   const net = await createTestNetwork(4, [], {}, { clientBytesPerDay: 100_000 })
   const bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
   onTestFinished(() => bank.close().then(() => net.close()))
@@ -87,9 +92,10 @@ it.each(['byVendor', 'joint'] as const)('nor so that a vendor cannot contest a c
     await openAccount(bank, net, 'user', name, 1_000)
     await bank.issueFinal({ holder: userKey(name).publicKey, count: 1_000 })
   }
-  const closeAs = (key: Uint8Array) => bank.channels.close(channel.channel, channel[form](5), toHex(key))
+  const closeAs = (caller: Uint8Array, formerKeys?: string[]) =>
+    bank.channels.close(channel.channel, channel[form](5), toHex(caller), formerKeys)
   await expect(closeAs(client.publicKey)).rejects.toMatchObject({ code: 'rate_limited' })
-  await closeAs(vendor.publicKey)
+  await closeAs(userKey(key).publicKey, key === 'shop' ? [] : [toHex(vendor.publicKey)])
   expect(bank.channels.show(channel.channel).status).toMatchObject({ state: 'settled', index: 5 })
 })
 
@@ -171,19 +177,49 @@ describe('verdicts count, however long a holder makes them', () => {
   })
 })
 
-it('a restart forgets whose the shares were, but not their sum', async () => {
-  vi.useFakeTimers({ toFake: ['Date'] })
-  onTestFinished(() => void vi.useRealTimers())
-  const database = createMemoryDatabase()
-  const before = new LedgerShares(net.genesis, database)
-  for (const name of ['alice', 'bob', 'dave']) before.take(name, 23_000)
-  for (const name of ['kiosk', 'shop']) before.takeClaim(name, 4_000)
-  await database.write([], { sync: true })
-  const after = new LedgerShares(net.genesis, database)
-  for (const take of [after.take, after.takeClaim])
-    expect(() => take.call(after, 'carol', 1)).toThrow(expect.objectContaining({ code: 'rate_limited' }))
-  vi.advanceTimersByTime(86_400_000)
-  new LedgerShares(net.genesis, database).check('carol')
+describe('after a restart', () => {
+  const dayMs = 86_400_000
+  const refused = expect.objectContaining({ code: 'rate_limited' })
+  let database: Database
+  beforeEach(() => {
+    database = createMemoryDatabase()
+    vi.useFakeTimers({ toFake: ['Date'] })
+    onTestFinished(() => void vi.useRealTimers())
+  })
+  async function start(): Promise<LedgerShares> {
+    await database.write([], { sync: true })
+    return new LedgerShares(net.genesis, database)
+  }
+
+  it('what many customers have used still counts, until time has passed', async () => {
+    const before = await start()
+    for (let user = 0; user < 44; user++) before.count(`user-${user}`, 0)
+    for (const name of ['kiosk', 'shop']) before.takeClaim(name, 4_000)
+    const after = await start()
+    expect(() => after.take('carol', 1)).toThrow(refused)
+    expect(() => after.takeClaim('kiosk', 1)).toThrow(refused)
+    vi.advanceTimersByTime(dayMs)
+    const later = await start()
+    later.check('carol')
+  })
+
+  it('a greedy customer has no new share, and takes none of the next', async () => {
+    const before = await start()
+    before.take('alice', 100_000)
+    const after = await start()
+    expect(() => after.check('alice')).toThrow(refused)
+    after.check('bob')
+  })
+
+  it('time counts although the clock was ahead', async () => {
+    const before = await start()
+    before.take('alice', 40_000)
+    vi.setSystemTime(Date.now() - 10 * dayMs)
+    await start()
+    vi.advanceTimersByTime(dayMs)
+    const later = await start()
+    later.check('alice')
+  })
 })
 
 it('what goes to the ledger beyond a share makes the wait longer', () => {

@@ -21,8 +21,8 @@ const unsavedPart = 1 / 1_024
 
 const spentKey = actorKey(actorPrefixes.ledgerSpent)
 
-/** Bytes that were in use at a time, in milliseconds since 1970. */
-type Spent = Record<'common' | 'claims' | 'time', number>
+/** Bytes that customers had in use at a time, in milliseconds since 1970. */
+type Spent = Record<'common' | 'claims', ReturnType<Budget['summary']>> & { readonly time: number }
 
 export class LedgerShares {
   readonly #database: Database
@@ -33,7 +33,7 @@ export class LedgerShares {
   readonly #unsavedMax: number
   #unsaved = 0
 
-  /** Goes on from the sums in the store, because the ledger remembers them too. */
+  /** Goes on from what the store says was used, because the ledger remembers that too. */
   constructor({ limits, validators }: Pick<Genesis, 'limits' | 'validators'>, database: Database) {
     const perSecond = (limits.clientBytesPerDay * 1_000) / dayMs
     this.#database = database
@@ -45,8 +45,10 @@ export class LedgerShares {
     if (!row) return
     const { common, claims, time } = decodeJson<Spent>(row)
     const left = Math.exp(-Math.max(0, Date.now() - time) / dayMs)
-    this.#common.carryOver(left * common)
-    this.#claims.carryOver(left * claims)
+    for (const [customer, bytes] of common) this.#common.charge(customer, left * bytes)
+    for (const [customer, bytes] of claims) this.#claims.charge(customer, left * bytes)
+    // the clock was ahead, and every start would begin with all of it
+    if (time > Date.now()) this.#save()
   }
 
   /** Counts a record of about this many bytes against somebody's share. Throws `rate_limited`. */
@@ -91,9 +93,12 @@ export class LedgerShares {
   #charge(budget: Budget, customer: string, bytes: number): void {
     budget.charge(customer, bytes)
     this.#unsaved += bytes
-    if (this.#unsaved < this.#unsavedMax) return
+    if (this.#unsaved >= this.#unsavedMax) this.#save()
+  }
+
+  #save(): void {
     this.#unsaved = 0
-    const spent: Spent = { common: this.#common.spent(), claims: this.#claims.spent(), time: Date.now() }
+    const spent: Spent = { common: this.#common.summary(), claims: this.#claims.summary(), time: Date.now() }
     // if the store fails, so does the write of the record
     this.#database.write([put(spentKey, encodeJson(spent))], { sync: false }).catch(() => {})
   }

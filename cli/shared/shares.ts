@@ -84,15 +84,15 @@ export class Budget {
     this.#sum += this.#counted(own + units) - this.#counted(own)
   }
 
-  /** Returns what all callers have used. */
-  spent(now = performance.now()): number {
-    this.#age(now)
-    return [...this.#spent.values()].reduce((sum, units) => sum + units, 0)
-  }
-
-  /** Counts what unknown callers have used before. In parts, because one caller counts for half of the total at most. */
-  carryOver(units: number): void {
-    for (let part = 0; part < 4; part++) this.charge(`earlier ${part}`, units / 4)
+  /**
+   * Returns what callers have used: the greediest by name, and the rest under a few other names, because one caller
+   * counts for half of the total at most.
+   */
+  summary(): [caller: string, units: number][] {
+    this.#age(performance.now())
+    const sorted = [...this.#spent].sort(([, a], [, b]) => b - a)
+    const rest = sorted.splice(16).reduce((sum, [, units]) => sum + units, 0)
+    return [...sorted, ...[1, 2, 3, 4].map((part): [string, number] => [`others ${part}`, rest / 4])]
   }
 
   /** Returns how much of a caller's usage counts against others: at most the share of a single caller. */

@@ -172,9 +172,14 @@ export class ChannelBook {
   /**
    * Submits a claim on an open channel, and resolves with the ledger's certified answer. Does not submit a claim that
    * is certain to be refused. Throws `not_found`, `bad_signature`, `bad_proof`, `rate_limited`, and the ledger's
-   * refusal.
+   * refusal. `formerKeys` are those that the caller's key has replaced.
    */
-  async close(channel: Digest, claim: ChannelClaim, caller = ''): Promise<RecordAnswer> {
+  async close(
+    channel: Digest,
+    claim: ChannelClaim,
+    caller = '',
+    formerKeys: readonly string[] = [],
+  ): Promise<RecordAnswer> {
     const { terms, status } = this.#context.channels.file(channel) ?? {}
     if (!terms || !status)
       throw new MupibError('not_found', `the ledger has opened no channel ${channel}, as far as is known here`)
@@ -184,7 +189,7 @@ export class ChannelBook {
     const refusal =
       claimRefusal({ terms, status }, claim, time) ?? this.#late.get(name) ?? proofRefusal({ channel, terms }, claim)
     if (refusal) throw refusedError(channel, refusal)
-    const isVendors = caller === toHex(terms.vendor)
+    const isVendors = [caller, ...formerKeys].includes(toHex(terms.vendor))
     const { answer, verdict, height } = await this.submit({ channel, content: claim, isVendors }, caller)
     if (verdict.refusal === undefined) return answer
     if (verdict.refusal === 'too_late') this.#late.set(name, verdict.refusal)

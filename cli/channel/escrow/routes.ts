@@ -52,11 +52,9 @@ export function addChannelBookRoutes(
     '/channels/:channel/close',
     { config: { access, work: () => channelWork.claim }, schema: close, bodyLimit: bodyLimits.payment },
     async request => {
-      const { params, body } = request
-      return closedToJson(
-        await book.close(params.channel, decodeClaim(fromHex(body.claim)), callerKey(request)),
-        network,
-      )
+      const claim = decodeClaim(fromHex(request.body.claim))
+      const answer = await book.close(request.params.channel, claim, callerKey(request), callerOf(request).replacedKeys)
+      return closedToJson(answer, network)
     },
   )
 }
