@@ -29,6 +29,15 @@ afterAll(async () => {
   await net.close()
 })
 
+/** Starts a network and a bank for one test, with the vendor `shop`. */
+async function startOwnBank(clientBytesPerDay: number): Promise<{ net: TestNetwork; bank: Bank }> {
+  const net = await createTestNetwork(4, [], {}, { clientBytesPerDay })
+  const bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
+  onTestFinished(() => bank.close().then(() => net.close()))
+  await openAccount(bank, net, 'vendor', 'shop')
+  return { net, bank }
+}
+
 /** Repeats something until it is refused. Returns the error's code, and how often it worked. */
 async function asOftenAsPossible(work: () => Promise<unknown>): Promise<[string, number]> {
   for (let times = 0; times < 100; times++) {
@@ -76,10 +85,7 @@ it.each([
   ['joint', 'shop'],
   ['byVendor', 'new key'],
 ] as const)('nor so that a vendor cannot contest a close (%s, %s)', async (form, key) => {
-  const net = await createTestNetwork(4, [], {}, { clientBytesPerDay: 100_000 })
-  const bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
-  onTestFinished(() => bank.close().then(() => net.close()))
-  await openAccount(bank, net, 'vendor', 'shop')
+  const { net, bank } = await startOwnBank(100_000)
   const [client, vendor] = [userKey('erin'), userKey('shop')]
   await openAccount(bank, net, 'user', 'erin', 100_000, client)
   const channel = createTestChannel(
@@ -101,10 +107,7 @@ it.each([
 
 it('nor by opening many channels before the first is decided', async () => {
   // enough for more openings than are submitted at once
-  const net = await createTestNetwork(4, [], {}, { clientBytesPerDay: 500_000 })
-  const bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
-  onTestFinished(() => bank.close().then(() => net.close()))
-  await openAccount(bank, net, 'vendor', 'shop')
+  const { net, bank } = await startOwnBank(500_000)
   const [client, vendor] = [userKey('dave'), userKey('shop')]
   await openAccount(bank, net, 'user', 'dave', 100_000, client)
   const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
