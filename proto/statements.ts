@@ -59,6 +59,9 @@ export interface Authorization extends Heading {
   readonly block: number
 }
 
+/** Returns whether the holder may spend the tokens elsewhere. */
+export const isGivenUp = (answer: AnswerName): boolean => answer === 'declined' || answer === 'not_queued'
+
 /** A vendor tells the user that the item was delivered, or never will be. */
 export interface Receipt extends Heading {
   readonly kind: 'receipt'

@@ -5,7 +5,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import type { Auditor } from './auditor.ts'
 import type { BlockOf, OpenRedemption } from './money-store.ts'
-import { signedOf } from './store.ts'
+import { bookedOf } from './store.ts'
 
 /** One thing that must hold; amounts in minor units. */
 export interface Check {
@@ -181,7 +181,7 @@ function consumedOf(auditor: Auditor, user: string, number: number, keys: readon
     if (digest !== block.record.digest) return undefined
     // of a thief's block, only what was settled is in the books
     const mayBeThiefs = auditor.home.members.isRevoked(verdict.signer)
-    const booked = signedOf(kept, transactions).filter(
+    const booked = bookedOf(kept, transactions).filter(
       ({ payload }) => !mayBeThiefs || auditor.context.money.settlement(payload),
     )
     const tokens = booked.flatMap(transaction => transaction.tokens).filter(({ use }) => use === 'consumed')

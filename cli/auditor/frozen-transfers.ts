@@ -8,7 +8,7 @@ import type { Context } from './context.ts'
 import type { BlockOf, Settlement } from './money-store.ts'
 import type { Outbox } from './outbox.ts'
 import type { Settling } from './settling.ts'
-import { signedOf, transactionsOf } from './store.ts'
+import { bookedOf, signedOf, transactionsOf } from './store.ts'
 
 /** A frozen transfer for people. Amounts in minor units. */
 export interface FrozenTransfer {
@@ -94,10 +94,11 @@ export class FrozenTransfers {
         const unsigned = (kept.unsigned ?? []).map(place => transactions[place]!)
         // no bank pays for a block with an unsigned payment
         const isRedeemable = unsignedPayment(unsigned, bytesOfHex(user)) === undefined
+        const paidFor = new Set(isRedeemable ? bookedOf(kept, transactions) : [])
         for (const verdict of signedOf(kept, transactions))
           found
             .get(verdict.payload)
-            ?.push({ user, number, received: isRedeemable ? this.#settling.consumedIn(verdict) : 0n })
+            ?.push({ user, number, received: paidFor.has(verdict) ? this.#settling.consumedIn(verdict) : 0n })
       }
     return found
   }

@@ -63,19 +63,23 @@ const fieldsOf = (bank: string, value: unknown): FieldReader =>
 const referenceOf = (row: FieldReader): string =>
   /^[ -~]{1,256}$/.exec(row.text('reference'))?.[0] ?? row.fail('reference', 'a short text')
 
-/** Picks transfers and redemptions from the rows of a statement. Throws `malformed`. */
+const debitOf = (row: FieldReader): string =>
+  /^(?:-|(?=0$))(\d{1,19})$/.exec(row.text('amount'))?.[1] ?? row.fail('amount', 'a debit')
+
+/** Picks transfers and redemptions from the rows of a statement, the latter without what went on to holders. Throws `malformed`. */
 async function paidIn(rows: Iterable<FieldReader> | AsyncIterable<FieldReader>): Promise<BankBooks> {
   const transfers: BankBooks['transfers'][number][] = []
-  const redemptions: BankBooks['redemptions'][number][] = []
+  const redeemed = new Map<string, bigint>()
+  const add = (record: string, amount: bigint) => redeemed.set(record, (redeemed.get(record) ?? 0n) + amount)
   for await (const row of rows)
-    if (row.raw('kind') === 'redeem')
-      redemptions.push({ record: referenceOf(row), amount: String(row.amount('amount', limits.amount)) })
+    if (row.raw('kind') === 'redeem') add(referenceOf(row), row.amount('amount', limits.amount))
+    else if (row.raw('kind') === 'repay') add(referenceOf(row).split('/')[0]!, -BigInt(debitOf(row)))
     else if (row.raw('kind') === 'transfer') {
-      const [, amount] = /^(?:-|(?=0$))(\d{1,19})$/.exec(row.text('amount')) ?? row.fail('amount', 'a debit')
+      const amount = debitOf(row)
       const payee = row.has('payee') ? row.hex('payee', 32) : 'nobody'
-      transfers.push({ payload: referenceOf(row), payee, amount: amount! })
+      transfers.push({ payload: referenceOf(row), payee, amount })
     }
-  return { transfers, redemptions }
+  return { transfers, redemptions: [...redeemed].map(([record, amount]) => ({ record, amount: String(amount) })) }
 }
 
 /** Rows of an auditor's statement besides those in its audit: deposits, and what has happened since. */

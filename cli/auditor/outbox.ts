@@ -11,6 +11,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { errorCodes, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { statementToJson } from '../../proto/statements.ts'
+import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
@@ -25,6 +26,7 @@ import type { BankExposure } from './exposure.ts'
 import type { OpenRedemption, Settlement } from './money-store.ts'
 import { paidTransfer } from './paid-transfers.ts'
 import type { Sender } from './settling.ts'
+import type { KeptBlockAnswer } from './store.ts'
 import { type Done, retry, Workers } from './worker.ts'
 
 /** Transfers or redemptions in one request. */
@@ -291,14 +293,15 @@ export class Outbox implements Sender {
     let chars = 0
     for (const [number, redemption] of items) {
       const { user, number: block } = redemption
-      const answer = toHex(encodeRecordAnswer(this.#context.store.blockAnswer(user, block)!.answer))
+      const kept = this.#context.store.blockAnswer(user, block)!
+      const answer = toHex(encodeRecordAnswer(kept.answer))
       if (part.length === ordersMax || chars + answer.length > answersCharsMax) {
         yield part
         part = []
         chars = 0
       }
       chars += answer.length
-      part.push({ number, redemption, answer })
+      part.push({ number, redemption, answer, kept })
     }
     yield part
   }
@@ -306,7 +309,11 @@ export class Outbox implements Sender {
   async #redeem(bank: string, part: readonly Answered[], done: Done): Promise<void> {
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
     const answers = part.map(({ answer }) => answer)
-    const reply = await this.#order<Redeemed>(peer, '/redemptions', { answers })
+    const owing = part.flatMap(({ kept: { answer, givenUp } }) =>
+      givenUp?.length ? [[decodeRecordVerdict(answer.recordLeaf).record, givenUp]] : [],
+    )
+    const body = { answers, ...(owing.length > 0 && { givenUp: Object.fromEntries(owing) }) }
+    const reply = await this.#order<Redeemed>(peer, '/redemptions', body)
     const { results } = reply
     const time = Date.now()
     const { money, log } = this.#context
@@ -397,4 +404,5 @@ interface Answered {
   readonly redemption: OpenRedemption
   /** The ledger's certified answer to the block, in hex. */
   readonly answer: string
+  readonly kept: KeptBlockAnswer
 }

@@ -5,7 +5,7 @@ import type { LedgerClient } from '../../node/client/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { TokenBlock } from '../../proto/records.ts'
-import { type SignedStatement, storeLost, type Transfer } from '../../proto/statements.ts'
+import { isGivenUp, type SignedStatement, storeLost, type Transfer } from '../../proto/statements.ts'
 import { verifyPayload } from '../../proto/token.ts'
 import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { identityOf } from '../shared/actor-home.ts'
@@ -159,17 +159,25 @@ export async function recoverBlock(
   const others = transactions.filter((_, at) => !isSigned[at])
   const isRedeemable = unsignedPayment(others, record.user) === undefined
   const unsigned = [...isSigned.keys()].filter(at => !isSigned[at])
-  const changes = [
-    ...ruled,
-    parts.settling.book({ user, number, record: digest, height, transactions: counted }, { isRedeemable, mayBeThiefs }),
-  ]
+  // the holder was promised these tokens, and the block has taken them
+  const isOwed = (transaction: TransactionVerdict): boolean =>
+    isGivenUp(parts.authorizations.known(transaction.payload)!.statement.answer) &&
+    parts.settling.consumedIn(transaction) > 0n
+  const givenUp = counted.filter(isOwed)
+  const booked = { user, number, record: digest, height, transactions: counted.filter(one => !isOwed(one)), givenUp }
+  const changes = [...ruled, parts.settling.book(booked, { isRedeemable, mayBeThiefs })]
   return {
     operations: [
       ...store.putBlock(user, {
         record: signed,
         sequences: known.map(({ sequence }) => sequence),
       }),
-      store.putBlockAnswer(user, number, { answer, latencyMs: 0, unsigned }),
+      store.putBlockAnswer(user, number, {
+        answer,
+        latencyMs: 0,
+        unsigned,
+        givenUp: givenUp.map(({ index }) => index),
+      }),
       ...record.transactions.flatMap(({ time: signedAt }, at) => {
         const { payload, signature } = transactions[at]!
         // a wallet that is shown a made-up payment as its newest pays no more

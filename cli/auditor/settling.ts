@@ -13,7 +13,7 @@ import type { BlockOf, MoneyStore, OpenRedemption, Settlement, VendorShare } fro
 import { blockRisk } from './risk.ts'
 import type { OpenPayment } from './rules.ts'
 import { blockBooks, type DecidedPayment, emptyTotals, settlePayment, type VendorTotals } from './settlement.ts'
-import { signedOf, type TakenPayment } from './store.ts'
+import { bookedOf, type TakenPayment } from './store.ts'
 
 /** Accepts orders for banks once they are on disk. */
 export interface Sender {
@@ -30,6 +30,8 @@ interface DecidedBlock {
   readonly record: Digest
   readonly height: number
   readonly transactions: readonly TransactionVerdict[]
+  /** Further payments, whose money only passes through to their holder. */
+  readonly givenUp?: readonly TransactionVerdict[]
 }
 
 /** What is known about a payment that a lost store had settled. */
@@ -217,7 +219,7 @@ export class Settling {
     if (!kept) return { operations }
     const { header, recordLeaf } = kept.answer
     const { record } = decodeRecordVerdict(recordLeaf)
-    const transactions = signedOf(kept)
+    const transactions = bookedOf(kept)
     const { height } = decodeHeader(header)
     return { operations: [...operations, this.#putBooks({ user, number, record, height, transactions })] }
   }
@@ -288,8 +290,11 @@ export class Settling {
     return worth
   }
 
-  #redemptionsOf({ user, number, transactions }: DecidedBlock): (readonly [number, OpenRedemption])[] {
-    return [...this.#worthByBank(transactions, ({ use }) => use === 'consumed')].map(([bank, amount]) => {
+  #redemptionsOf({ user, number, transactions, givenUp = [] }: DecidedBlock): (readonly [number, OpenRedemption])[] {
+    const consumedIn = (payments: typeof transactions) => this.#worthByBank(payments, ({ use }) => use === 'consumed')
+    const due = consumedIn(transactions)
+    return [...new Set([...due.keys(), ...consumedIn(givenUp).keys()])].map(bank => {
+      const amount = due.get(bank) ?? 0n
       this.#banks.add(bank, amount)
       return [this.#sender.next('redemption'), { user, number, bank, amount }] as const
     })

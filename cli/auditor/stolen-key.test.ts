@@ -131,6 +131,34 @@ it('is paid for a queued payment that the thief has put into a block without its
   expect(checks.filter(({ holds }) => !holds)).toEqual([])
 })
 
+it('gives a user the money for tokens that it had given up, and that the thief has had consumed', async () => {
+  const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(6)
+  const late = { details: { deadline: 1 } }
+  const queued = await world.buy(robbed, user, user.tokens.slice(0, 1))
+  const beside = await world.buy(robbed, user, user.tokens.slice(1, 3), late)
+  const alone = await world.buy(robbed, user, user.tokens.slice(3), late)
+  expect([queued, beside, alone].map(({ said }) => said)).toEqual([
+    'approved',
+    'declined deadline_passed',
+    'declined deadline_passed',
+  ])
+  await robbed.close()
+  decideBlock(world.net.ledger, user.identity.key, [queued.payment, beside.payment])
+  decideBlock(world.net.ledger, user.identity.key, [alone.payment, beside.payment])
+
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
+  world.onClose(() => auditor.close())
+  await auditor.flush()
+  expect(world.bank.account(user.key).balance).toBe(5n)
+  expect(auditor.outbox.openRedemptions()).toEqual([])
+  const { checks, holds } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor))
+  expect([checks.filter(check => !check.holds), holds]).toEqual([[], true])
+  expect(await tokenStates(auditor, user.key, ['bank-1-1'])).toEqual({ 'bank-1-1': 'consumed' })
+})
+
 it('stops at a backdated block with an unsigned payment, which no lost store of its own can have made', async () => {
   const world = await startWorld()
   const robbed = await world.auditor({})

@@ -28,7 +28,12 @@ export interface KeptBlockAnswer {
   readonly latencyMs: number
   /** Places of the payments that lack their holder's signature. Only a thief's block has any. */
   readonly unsigned?: readonly number[]
+  /** Places of payments whose tokens the auditor has given up, and the block has consumed. Their holder gets the money. */
+  readonly givenUp?: readonly number[]
 }
+
+/** Tells the two kinds of places apart in the store. */
+const givenUpBit = 2 ** 31
 
 /** An auditor's state for one user. */
 export interface KeptUser {
@@ -115,9 +120,10 @@ export class AuditorStore {
     if (!row) return undefined
     const reader = new Reader(row)
     const kept = { latencyMs: reader.u64() / 1_000, answer: decodeRecordAnswer(reader.bytes(limits.clientFrameBytes)) }
-    const unsigned: number[] = []
-    while (reader.remaining > 0) unsigned.push(reader.u32())
-    return { ...kept, unsigned }
+    const places: number[] = []
+    while (reader.remaining > 0) places.push(reader.u32())
+    const givenUp = places.filter(place => place >= givenUpBit).map(place => place - givenUpBit)
+    return { ...kept, unsigned: places.filter(place => place < givenUpBit), givenUp }
   }
 
   putOpenPayment(user: string, { sequence, digest, payment }: KeptOpenPayment): WriteOp {
@@ -235,9 +241,11 @@ export class AuditorStore {
     return drop(actorKey(actorPrefixes.block, user, number))
   }
 
-  putBlockAnswer(user: string, number: number, { answer, latencyMs, unsigned = [] }: KeptBlockAnswer): WriteOp {
+  putBlockAnswer(user: string, number: number, kept: KeptBlockAnswer): WriteOp {
+    const { answer, latencyMs, unsigned = [], givenUp = [] } = kept
     const value = new Writer(256).u64(Math.round(latencyMs * 1_000)).bytes(encodeRecordAnswer(answer))
     for (const place of unsigned) value.u32(place)
+    for (const place of givenUp) value.u32(givenUpBit + place)
     return put(actorKey(actorPrefixes.blockAnswer, user, number), value.finish())
   }
 
@@ -263,4 +271,10 @@ export function signedOf(
 ): TransactionVerdict[] {
   const unsigned = new Set(kept.unsigned)
   return transactions.filter((_, place) => !unsigned.has(place))
+}
+
+/** Returns those whose tokens bring the auditor money. */
+export function bookedOf(kept: KeptBlockAnswer, transactions?: readonly TransactionVerdict[]): TransactionVerdict[] {
+  const givenUp = new Set(kept.givenUp)
+  return signedOf(kept, transactions).filter(({ index }) => !givenUp.has(index))
 }

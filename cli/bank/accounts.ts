@@ -39,6 +39,7 @@ export const entryKinds = {
   settle: 8,
   recover: 9,
   move: 10,
+  repay: 11,
 } as const
 export type EntryKind = keyof typeof entryKinds
 
@@ -133,6 +134,13 @@ export const refundEvent = ({ reference, time, amount }: Occasion, account: Acco
 /** Pays for the consumed tokens of a token block. The reference is the record's digest. */
 export const redeemEvent = ({ reference, time, amount }: Occasion, auditor: AccountId): BookedEvent =>
   event('redeem', '', reference, time, ...move('tokens', auditor, amount))
+
+/**
+ * An auditor passes on to their holder what it was paid for tokens that it had given up. The reference is the token
+ * block's digest and the payment's place in it, with a slash between them.
+ */
+export const repayEvent = ({ reference, time, amount }: Occasion, auditor: AccountId, holder: AccountId): BookedEvent =>
+  event('repay', '', reference, time, ...move(auditor, holder, amount))
 
 /** An auditor pays a vendor for a payment. The reference is the payment's digest. */
 export const transferEvent = (

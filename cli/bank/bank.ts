@@ -38,7 +38,7 @@ import { Issuing, tokensOf } from './issuing.ts'
 import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
-import { type Redeemed, type Redeemer, Redemptions } from './redemption.ts'
+import { type Redeemed, Redemptions } from './redemption.ts'
 import { type ReputationEvidence, Reputations } from './reputation.ts'
 import type { Reputation } from './reputation-store.ts'
 import { type Returned, Returns } from './returns.ts'
@@ -350,8 +350,8 @@ export class Bank {
   }
 
   /** Pays an auditor for consumed tokens, given the ledger's answers. Throws like `Redemptions.redeem`. */
-  async redeem(answers: readonly Uint8Array[], by: Redeemer): Promise<{ results: Redeemed[] } & SinceStart> {
-    return { ...(await this.#redemptions.redeem(answers, by)), startedAt: this.#startedAt }
+  async redeem(...claim: Parameters<Redemptions['redeem']>): Promise<{ results: Redeemed[] } & SinceStart> {
+    return { ...(await this.#redemptions.redeem(...claim)), startedAt: this.#startedAt }
   }
 
   /** When the bank started, in milliseconds since 1970. Its store may be an old copy of one that it had before. */

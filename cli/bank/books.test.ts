@@ -415,6 +415,20 @@ describe('redemption', () => {
     expect(balanceOf(auditor)).toBe(before + 5n)
   })
 
+  it('passes on to the holder what the auditor has given up: once, and only what was consumed', async () => {
+    const { key, account, tokens } = await user(4, 4)
+    const { certificate } = await identify(net, 'auditor', 'auditor', auditorKey)
+    const payments = [pay(key, tokens[0]!), pay(key, tokens[0]!, tokens[1]!, tokens[2]!), pay(key, tokens[3]!)]
+    const answer = decideBlock(net.ledger, key, payments)
+    const before = balanceOf(auditor)
+    // a thief of the auditor's key may have come first
+    const givenUp = { [(await redeem(answer)).results[0]!.record]: [1, 1, 9] }
+    await expect(bank.redeem([answer], 'operator', givenUp)).rejects.toMatchObject({ code: 'wrong_role' })
+    const { results } = await bank.redeem([answer, answer], certificate, givenUp)
+    expect(results.map(({ amount }) => amount)).toEqual([2n, 2n])
+    expect([balanceOf(account), balanceOf(auditor)]).toEqual([2n, before + 2n])
+  })
+
   it('refuses what is not proved, not this auditor’s, or contradicts what was paid before', async () => {
     const { key, tokens } = await user(10, 4)
     const before = balanceOf(auditor)

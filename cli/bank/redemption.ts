@@ -1,5 +1,6 @@
 // Message 10 in figure 1 of the first paper: an auditor presents the ledger's certified answer to a token block, and
 // is paid for this bank's consumed tokens, each only once. The bank relies only on what it verified against genesis.
+// The auditor may name payments that it had given up. What it is paid for those goes on to their holder, also once.
 import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -8,7 +9,7 @@ import { createAmount } from '../../proto/money.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { unsignedPayment } from '../shared/payment.ts'
 import type { Redemption } from './account-store.ts'
-import { type AccountId, redeemEvent } from './accounts.ts'
+import { type AccountId, redeemEvent, repayEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
@@ -16,6 +17,9 @@ import { noAccountError } from './errors.ts'
 export interface Redeemed extends Omit<Redemption, 'auditor' | 'time'> {
   readonly state: 'redeemed' | 'repeated'
 }
+
+/** Places of the payments that an auditor had given up, by the digest of their token block. */
+export type GivenUp = Readonly<Record<Digest, readonly number[]>>
 
 /** Who presents the answers: an auditor, or the bank's operator on behalf of whichever auditor signed the blocks. */
 export type Redeemer = Certificate | 'operator'
@@ -27,6 +31,7 @@ interface Claim {
   readonly number: number
   /** Indices of this bank's consumed tokens, by publication. */
   readonly consumed: ReadonlyMap<number, readonly number[]>
+  readonly givenUp: readonly TransactionVerdict[]
 }
 
 export class Redemptions {
@@ -39,10 +44,16 @@ export class Redemptions {
   /**
    * Pays for the consumed tokens in one auditor's token blocks, in one write. Throws `bad_proof`, `bad_input`,
    * `wrong_role` (another auditor's block), `bad_signature` (not signed by the holder), `no_account`, and `conflict`
-   * if another record already used a token.
+   * if another record already used a token. The amounts are without what the holders have got for `givenUp`.
    */
-  async redeem(answers: readonly Uint8Array[], by: Redeemer): Promise<{ results: Redeemed[]; balance: bigint }> {
-    const claims = answers.map((bytes, i) => this.#read(bytes, by, `answers[${i}]`))
+  async redeem(
+    answers: readonly Uint8Array[],
+    by: Redeemer,
+    givenUp: GivenUp = {},
+  ): Promise<{ results: Redeemed[]; balance: bigint }> {
+    if (by === 'operator' && Object.keys(givenUp).length > 0)
+      throw new MupibError('wrong_role', 'only an auditor can give up its payments', { field: 'givenUp' })
+    const claims = answers.map((bytes, i) => this.#read(bytes, by, givenUp, `answers[${i}]`))
     const [first] = claims
     if (!first) throw new MupibError('bad_input', 'no answers', { field: 'answers' })
     if (claims.some(({ auditor }) => auditor !== first.auditor))
@@ -51,13 +62,16 @@ export class Redemptions {
       if (!this.#context.accounts.account(first.auditor)) throw noAccountError(first.auditor)
       const draft = this.#context.draft()
       const fresh = new Map<Digest, Redemption>()
-      const results = claims.map(claim => this.#redeem(draft, claim, fresh))
+      const results = claims.map(claim => {
+        const redeemed = this.#redeem(draft, claim, fresh)
+        return { ...redeemed, amount: redeemed.amount - this.#repay(draft, claim) }
+      })
       await this.#context.write(draft.operations)
       return { results, balance: draft.balanceOf(first.auditor) }
     })
   }
 
-  #read(bytes: Uint8Array, by: Redeemer, field: string): Claim {
+  #read(bytes: Uint8Array, by: Redeemer, givenUp: GivenUp, field: string): Claim {
     const { verdict, transactions } = this.#context.readAnswer(bytes)
     const { record, kind, signer, number, user, refusal } = verdict
     if (kind !== 'tokenBlock' || refusal !== undefined || !user)
@@ -67,7 +81,9 @@ export class Redemptions {
       throw new MupibError('wrong_role', `record ${record} is not signed by this auditor`, { field, record })
     if (!this.#context.accounts.redemption(record)) this.#checkHolder(record, transactions, user.key, field)
     const tokens = transactions.flatMap(transaction => transaction.tokens)
-    return { auditor, record, user: toHex(user.key), number, consumed: this.#consumedOf(tokens) }
+    const places = new Set(givenUp[record])
+    const named = transactions.filter(({ index }) => places.has(index))
+    return { auditor, record, user: toHex(user.key), number, consumed: this.#consumedOf(tokens), givenUp: named }
   }
 
   #checkHolder(record: Digest, transactions: readonly TransactionVerdict[], holder: Uint8Array, field: string): void {
@@ -140,6 +156,21 @@ export class Redemptions {
     draft.add(this.#context.accounts.putRedemption(redemption))
     fresh.set(record, redemption)
     return { record, user, number, tokens, amount, state: 'redeemed' }
+  }
+
+  /** Returns what the holder has got, now or before. What lacks money or an account is left for the next request. */
+  #repay(draft: BooksDraft, { auditor, record, user, givenUp }: Claim): bigint {
+    let repaid = 0n
+    for (const { index, tokens } of givenUp) {
+      let amount = 0n
+      for (const [publication, { length }] of this.#consumedOf(tokens))
+        amount += draft.useOf(publication)!.value * BigInt(length)
+      if (amount === 0n) continue
+      const occasion = { reference: `${record}/${index}`, time: Date.now(), amount: createAmount(amount) }
+      // a conflict means that the holder had another key when it was booked
+      if ('entry' in draft.post(repayEvent(occasion, auditor, this.#context.accounts.heirOf(user)))) repaid += amount
+    }
+    return repaid
   }
 
   /** Two certified answers consume the same token, so there are more Byzantine validators than the ledger tolerates. */

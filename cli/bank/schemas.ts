@@ -80,6 +80,12 @@ const redeemed = object({
   amount,
   state: { type: 'string', enum: ['redeemed', 'repeated'] },
 })
+const givenUp = {
+  type: 'object',
+  description: 'places of payments whose money goes on to their holder, by the digest of their token block',
+  propertyNames: hex(32),
+  additionalProperties: list(count, limits.blockTransactions),
+} as const
 const transferred = object({
   payload: hex(32),
   amount,
@@ -157,7 +163,7 @@ export const bankSchemas = {
   redemption: route(
     "money for consumed tokens, against the ledger's answers to the own blocks",
     object({ results: list(redeemed), balance: amount, startedAt: count }),
-    { body: object({ answers: list(anyHex(limits.clientFrameBytes), batchMax, 1) }) },
+    { body: object({ answers: list(anyHex(limits.clientFrameBytes), batchMax, 1) }, { givenUp }) },
   ),
   transfer: route(
     'pays vendors from the account of the auditor that signed it; without transfers, says only since when the bank runs',

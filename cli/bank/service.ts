@@ -23,6 +23,7 @@ import {
   statementToJson,
 } from './json.ts'
 import type { BankOperations } from './operations.ts'
+import type { GivenUp } from './redemption.ts'
 import { bankSchemas } from './schemas.ts'
 
 const isOwn = (request: FastifyRequest, bank: Bank): boolean =>
@@ -151,14 +152,17 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
       return returnedToJson(bank, await bank.takeBack(given))
     },
   )
-  server.post<{ Body: { answers: readonly string[] } }>(
+  server.post<{ Body: { answers: readonly string[]; givenUp?: GivenUp } }>(
     '/redemptions',
     {
       config: { access: ['auditor', 'self'], work: workOf.redemption },
       schema: redemption,
       bodyLimit: bodyLimits.batch,
     },
-    request => bank.redeem(request.body.answers.map(fromHex), isOwn(request, bank) ? 'operator' : callerOf(request)),
+    request => {
+      const { answers, givenUp } = request.body
+      return bank.redeem(answers.map(fromHex), isOwn(request, bank) ? 'operator' : callerOf(request), givenUp)
+    },
   )
   server.post<{ Body: { transfers: readonly StatementJson[] } }>(
     '/transfers',

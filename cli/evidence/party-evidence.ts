@@ -2,13 +2,7 @@
 
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
-import {
-  type AnswerName,
-  isRepeat,
-  type Presentation,
-  type SignedStatement,
-  storeLost,
-} from '../../proto/statements.ts'
+import { isGivenUp, isRepeat, type Presentation, type SignedStatement, storeLost } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import { verifyPayload } from '../../proto/token.ts'
 import { short } from '../shared/output.ts'
@@ -121,9 +115,6 @@ export function expiredInQueue(verifier: Verifier, claim: ClaimOf<'expired_in_qu
   const what = `took token ${serialOf(verifier, token)} at ${isoTime(time)} and let it expire at ${isoTime(token.group.expiry)}`
   return againstAuditor(claim, [signer, auditor()], payload, `${what}, before its block of ${isoTime(proved.time)}`)
 }
-
-/** Returns whether the holder may spend the tokens elsewhere. */
-const isGivenUp = (answer: AnswerName): boolean => answer === 'declined' || answer === 'not_queued'
 
 /**
  * A rejection that follows from a block's verdict is dated no earlier than the block, and the block consumes nothing.

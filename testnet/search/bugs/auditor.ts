@@ -131,7 +131,11 @@ export const auditorBugs: readonly PlantedBug[] = [
   bug(
     'invalid-token-redeemed',
     'the auditor asks banks to pay for tokens that no verdict consumed',
-    change(settling, "({ use }) => use === 'consumed')]", "({ use }) => use === 'consumed' || BUG)]"),
+    change(
+      settling,
+      "({ use }) => use === 'consumed')\n    const due",
+      "({ use }) => use === 'consumed' || BUG)\n    const due",
+    ),
   ),
   bugInDeath(
     'order-number-reused',

@@ -105,6 +105,19 @@ const rest = (node: string, pending: number, views = 0): Of<'rest'> => ({
 })
 const healed: Seen = { type: 'phase', phase: 'healed' }
 
+test('a user may be charged only for tokens that were declined, and that a thief has had consumed', () => {
+  const breaks = (declined: number, consumed: string[], gammaAfter: number): boolean =>
+    broken(
+      alice,
+      payment({ outcome: 'declined', tokens: declined }),
+      { type: 'stolen', record: 'record 1' },
+      record('tokenBlock', 1, { user: 'a', consumed }),
+      blockOfAlice(2, { gammaAfter }),
+    ).some(rule => rule.includes('blamed'))
+  const [one, two] = [['bank-1-0'], ['bank-1-0', 'bank-1-1']]
+  expect([breaks(2, two, 2), breaks(1, two, 2), breaks(2, one, 2)]).toEqual([false, true, true])
+})
+
 test('a record may stay for each view that an adversary has led since the last final block', () => {
   // v4 leads view 3
   const network = { validators: ['v1', 'v2', 'v3', 'v4'], adversaries: ['v4'] }

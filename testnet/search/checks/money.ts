@@ -1,6 +1,6 @@
 // Rules of money that follow from the expiries, trust and dispute windows of a run's records.
 import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt, stolenIn } from '../../experiments/checkers/inquiry.ts'
-import type { Checker } from '../../experiments/history.ts'
+import type { Checker, Run } from '../../experiments/history.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { thiefClient } from '../../load/thief.ts'
 import { harmedIn, isAuditorHarmed } from './stores.ts'
@@ -82,6 +82,21 @@ const waitingDecided: Checker = run => {
   return inquiry.finding()
 }
 
+/**
+ * Returns the most tokens of a user that a thief's blocks can have consumed after their payment was declined. No ledger
+ * knows of a decline, so the user is charged or declined for spending those again (docs/security.md).
+ */
+function takenFrom(run: Run, user: string, key: string): number {
+  const stolen = stolenIn(run)
+  let [consumed, declined] = [0, 0]
+  for (const record of eventsOf(run, 'record'))
+    if (record.user === key && stolen.has(record.digest)) consumed += record.consumed?.length ?? 0
+  for (const payment of eventsOf(run, 'payment'))
+    if (payment.user === user && payment.outcome === 'declined' && payment.reason !== 'invalid_tokens')
+      declined += payment.tokens
+  return Math.min(consumed, declined)
+}
+
 /** I6: nobody finds fault with honest payments: no verdict charges for them, no auditor suspects them or their vendors. */
 const honestNeverBlamed: Checker = run => {
   const inquiry = new Inquiry('I6', 'nobody is blamed for an honest payment')
@@ -92,14 +107,16 @@ const honestNeverBlamed: Checker = run => {
     if (!user || !block || refusal !== undefined) continue
     inquiry.checked += 1
     const charged = block.gammaAfter - block.gammaBefore
-    if (charged > 0) inquiry.broken(`block ${number} of ${signer} charges ${user} with ${charged} tokens`)
+    if (charged > 0 && block.gammaAfter > takenFrom(run, user, key))
+      inquiry.broken(`block ${number} of ${signer} charges ${user} with ${charged} tokens`)
   }
-  const names = new Set(honest.values())
+  const keys = new Map([...honest].map(([key, user]) => [user, key]))
   const payments = new Set<string>()
   for (const { user, behaviour, reason, payment = '' } of eventsOf(run, 'payment')) {
-    if (!names.has(user) || behaviour !== 'honest') continue
+    if (!keys.has(user) || behaviour !== 'honest') continue
     payments.add(payment)
     if (reason === 'store_behind') inquiry.broken(`the wallet of ${user} takes its store for an old copy`)
+    if (reason === 'invalid_tokens' && takenFrom(run, user, keys.get(user)!) > 0) continue
     if (['invalid_tokens', 'blocked', 'block_invalid'].includes(reason ?? ''))
       inquiry.broken(`payment ${brief(payment)} of ${user} is declined: ${reason}`)
   }
