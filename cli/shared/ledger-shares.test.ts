@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { blockCost, recordCost } from '../../node/ledger/cost.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
@@ -141,7 +142,7 @@ it('nobody uses up what an auditor may add to the ledger in a day', async () => 
 })
 
 describe('verdicts count, however long a holder makes them', () => {
-  /** Returns what is counted for a record, as a multiple of what the ledger charges for its bytes and verdicts (E8). */
+  /** Returns what is counted for a record, as a multiple of what the ledger charges for it (E8). */
   async function countedOfCharged(decide: (world: AuditorWorld) => Promise<() => Promise<unknown>>): Promise<number> {
     const world = await AuditorWorld.start(1_000n)
     onTestFinished(() => world.close())
@@ -149,12 +150,13 @@ describe('verdicts count, however long a holder makes them', () => {
     const [charge, submitted] = [vi.spyOn(Budget.prototype, 'charge'), vi.spyOn(LedgerShares.prototype, 'countAnswer')]
     onTestFinished(() => void vi.restoreAllMocks())
     await submit()
-    const [, recordBytes, { transactionLeaves }] = submitted.mock.calls[0]!
+    const [, recordBytes, { recordLeaf, transactionLeaves }] = submitted.mock.calls[0]!
     const counted = charge.mock.calls.reduce(
       (sum, [caller, bytes]) => sum + (caller === submitted.mock.calls[0]![0] ? bytes : 0),
       0,
     )
-    return counted / (recordBytes + 3 * Buffer.concat(transactionLeaves).length)
+    const answerBytes = Buffer.concat([recordLeaf, ...transactionLeaves]).length
+    return counted / (blockCost(4) + recordCost('tokenBlock', recordBytes, answerBytes))
   }
 
   it('of small payments', async () => {

@@ -1,7 +1,8 @@
 // Shares what a bank or an auditor may add to the ledger in a day (E8) fairly among those for whom it signs records.
 // Somebody who has tokens issued and returned, channels opened and closed, or tokens checked that a bank never published,
 // all day long pays nothing for it and would otherwise use up everybody's part. What is counted here must be no less
-// than what the ledger charges (node/ledger/budget.ts), or validators would refuse vendors' claims as well.
+// than what the ledger charges, or validators would refuse vendors' claims as well.
+import { blockCost, recordCost } from '../../node/ledger/cost.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
@@ -12,12 +13,15 @@ import { actorKey, actorPrefixes } from './store-keys.ts'
 
 const dayMs = 86_400_000
 
-/** The most that each byte of a record adds, because the state holds parts of some records again. */
-const copiesMax = 2.5
+/** More than the answer to any record takes besides its transactions' verdicts. */
+const leafBytes = 600
 /** The part that only vendors' claims can use. Users who have used up the rest could otherwise close their channels at 0. */
 const claimsPart = 1 / 8
 /** The part of a day's budget that a restart may forget. */
 const unsavedPart = 1 / 1_024
+
+/** Prices every record like the dearest kind, which leaves room for the verdicts of usual payments. */
+const estimateOf = (recordBytes: number): number => recordCost('publication', recordBytes, leafBytes)
 
 const spentKey = actorKey(actorPrefixes.ledgerSpent)
 
@@ -28,8 +32,8 @@ export class LedgerShares {
   readonly #database: Database
   readonly #common: Budget
   readonly #claims: Budget
-  /** The most that a record adds besides its own bytes and its transactions' verdicts: its block, its answer and its rows. */
-  readonly #overhead: number
+  /** Each record may be alone in its block. */
+  readonly #blockBytes: number
   readonly #unsavedMax: number
   #unsaved = 0
 
@@ -39,7 +43,7 @@ export class LedgerShares {
     this.#database = database
     this.#common = new Budget((1 - claimsPart) * perSecond, dayMs)
     this.#claims = new Budget(claimsPart * perSecond, dayMs)
-    this.#overhead = 3_840 + 64 * validators.length
+    this.#blockBytes = blockCost(validators.length)
     this.#unsavedMax = unsavedPart * limits.clientBytesPerDay
     const row = database.get(spentKey)
     if (!row) return
@@ -82,12 +86,12 @@ export class LedgerShares {
   /** Counts what a return or a token block has cost beyond its estimate. Its holder decides how long the verdicts are. */
   countAnswer(customer: string, recordBytes: number, { transactionLeaves }: RecordAnswer): void {
     const verdictBytes = transactionLeaves.reduce((sum, { length }) => sum + length, 0)
-    const excess = recordBytes + 3 * verdictBytes - copiesMax * recordBytes
+    const excess = recordCost('tokenBlock', recordBytes, leafBytes + verdictBytes) - estimateOf(recordBytes)
     if (excess > 0) this.#charge(this.#common, customer, excess)
   }
 
   #estimate(recordBytes: number): number {
-    return this.#overhead + copiesMax * recordBytes
+    return this.#blockBytes + estimateOf(recordBytes)
   }
 
   #charge(budget: Budget, customer: string, bytes: number): void {

@@ -7,6 +7,7 @@
 //    end to them.
 import type { Digest } from '../../proto/hash.ts'
 import { countedBytes, type SignedRecord } from '../../proto/records.ts'
+import { recordCost } from './cost.ts'
 import type { Answer } from './leaves.ts'
 import { isAlive, type Moment, signerOf } from './members.ts'
 import { budgetRow, getRow, putRow } from './rows.ts'
@@ -79,11 +80,7 @@ export function chargeBudgets(
   }
 }
 
-/** Returns the most that a record can add to a store, with its answer, its rows and their part of the state tree. */
 function addedBytes(signed: SignedRecord, { leaf, transactions }: Answer): number {
-  const { kind } = signed.record
-  // The state also holds the hashes of a publication and the terms of a channel.
-  const copies = kind === 'publication' || kind === 'channelOpen' ? 2.5 : 1
   const answer = transactions.reduce((sum, { length }) => sum + length, leaf.length)
-  return 1_024 + copies * countedBytes(signed) + 3 * answer
+  return recordCost(signed.record.kind, countedBytes(signed), answer)
 }

@@ -13,6 +13,7 @@ import { countedBytes, decodeRecord, type SignedRecord } from '../../proto/recor
 import { decodeRecordVerdict, type RecordVerdict, recordLeafHash, type Verdict } from '../../proto/verdict.ts'
 import { ofStore } from '../faults.ts'
 import type { NumberReuse } from '../ledger/admission.ts'
+import { blockCost } from '../ledger/cost.ts'
 import { type BlockLimits, blockLimits, type Executed, executeBlock } from '../ledger/execute.ts'
 import type { Answer } from '../ledger/leaves.ts'
 import { initialState, signerKey } from '../ledger/members.ts'
@@ -118,7 +119,7 @@ export class Executor {
       records: limits.proposalRecords,
       quietMs: quietIdles * timing.idleMs,
       // its header, and at most one signature of each validator
-      budget: { clientBytesPerDay: limits.clientBytesPerDay, blockBytes: 1_024 + 64 * validators.length },
+      budget: { clientBytesPerDay: limits.clientBytesPerDay, blockBytes: blockCost(validators.length) },
     }
     this.#final = this.#createFinal()
   }
