@@ -192,6 +192,7 @@ export class Queues {
     const { state, effects } = step(user.state, event, {
       roomFor: bank => banks.roomFor(bank, worth),
       mustWait: ({ payment }) => mustWait(payment, this.#debtor(user), this.#context.home.members, Date.now()),
+      hasShare: () => this.#context.shares.has(user.name),
     })
     banks.replace(worth, state.worth)
     user.state = state

@@ -74,7 +74,11 @@ const decide = (state: State, invalid: readonly string[] = [], now = 0): Event =
 })
 const trust = (blockSize = 10, now = 0): Event => ({ type: 'trust', blockSize, now })
 
-const credit: Credit<string> = { roomFor: () => 1n << 60n, mustWait: payment => payment === 'doubtful' }
+const credit: Credit<string> = {
+  roomFor: () => 1n << 60n,
+  mustWait: payment => payment === 'doubtful',
+  hasShare: () => true,
+}
 
 /** Runs events, or functions that create an event from the state. Returns the state and the answers by payment. */
 function run(state: State, ...events: (Event | ((state: State) => Event))[]) {

@@ -20,6 +20,7 @@
 // Q12 Upon a payment with tokens of a bank that has reached its limit: decline it.
 // Q13 Upon a payment that a lost store had approved: queue it, whatever W is.
 // Q14 A payment that gets no credit (credit.ts) waits for its verdict, whatever is at risk.
+// Q15 Decline a held payment if its user has used up the share of what may go to the ledger when its turn comes.
 //
 // Persist all effects of a step in one write before any answer or block leaves.
 import { assert } from '../../proto/errors.ts'
@@ -37,6 +38,7 @@ export const refusalReasons = [
   'token_twice',
   'bank_unknown',
   'bank_limit',
+  'daily_share',
   'no_account',
   'deadline_passed',
   'pay_by_passed',
@@ -166,9 +168,11 @@ export interface Credit<P> {
   roomFor(bank: string): bigint
   /** Returns whether a payment may not be approved before its verdict (Q14). */
   mustWait(payment: P): boolean
+  /** Returns whether more of the user's payments may go to the ledger (Q15). */
+  hasShare(): boolean
 }
 
-const unlimited: Credit<unknown> = { roomFor: () => limits.amount, mustWait: () => false }
+const unlimited: Credit<unknown> = { roomFor: () => limits.amount, mustWait: () => false, hasShare: () => true }
 
 export function createUserState<P>(
   last: Head,
@@ -401,7 +405,7 @@ function drain<P>(state: UserState<P>, now: number, credit: Credit<P>): Step<P> 
   while (current.held.length > 0) {
     const [first, ...rest] = current.held
     const open = first!
-    const reason = refusalOf(current, open.facts, now, credit)
+    const reason = refusalOf(current, open.facts, now, credit) ?? (credit.hasShare() ? undefined : 'daily_share')
     if (reason) {
       effects.push(...rejection(open, reason))
       current = { ...current, held: rest }

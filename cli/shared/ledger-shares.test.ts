@@ -9,7 +9,7 @@ import { createTestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
 import { openBankHome } from '../bank/home.ts'
-import { AuditorWorld } from '../testing/auditor.ts'
+import { AuditorWorld, said } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { toMupibError } from './errors.ts'
@@ -139,6 +139,19 @@ it('nobody uses up what an auditor may add to the ledger in a day', async () => 
   expect(await greedy()).toEqual(['rate_limited', 9])
   await auditor.close()
   await world.close()
+})
+
+it('nor with payments that it holds while a verdict is due', async () => {
+  const world = await AuditorWorld.start(1_000n, { clientBytesPerDay: 200_000 })
+  const auditor = await world.auditor({ trust: { w0: 1 } })
+  onTestFinished(() => auditor.close().then(() => world.close()))
+  const user = await world.user(30)
+  world.net.ledger.isHolding = true
+  const bought = await Promise.all(user.tokens.map(token => world.buy(auditor, user, [token])))
+  world.net.ledger.release()
+  await auditor.queues.flush(user.key)
+  const answers = bought.map(({ digest }) => said(auditor.context.store.payments.authorization(digest)!))
+  expect(answers).toEqual([...Array(17).fill('approved'), ...Array(13).fill('declined daily_share')])
 })
 
 describe('verdicts count, however long a holder makes them', () => {

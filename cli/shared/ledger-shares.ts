@@ -63,9 +63,13 @@ export class LedgerShares {
 
   /** The same for a vendor's claim, which has a reserve. */
   takeClaim(customer: string, recordBytes: number): void {
-    const isOpen = (budget: Budget): boolean => budget.waitMs(customer, performance.now()) === 0
-    if (isOpen(this.#common) || !isOpen(this.#claims)) this.take(customer, recordBytes)
+    if (this.has(customer) || this.#claims.waitMs(customer, performance.now()) > 0) this.take(customer, recordBytes)
     else this.#charge(this.#claims, customer, this.#estimate(recordBytes))
+  }
+
+  /** Returns whether something is left of somebody's share. */
+  has(customer: string): boolean {
+    return this.#common.waitMs(customer, performance.now()) === 0
   }
 
   /** Throws `rate_limited` if somebody has used up a share. */
