@@ -12,6 +12,7 @@ interface Layers {
   readonly muxer: EventTarget & {
     readonly maConn: MessageStream & { onData(packet: Uint8Array): void; onTransportClosed(): void }
     send(frame: Uint8Array): void
+    onData(bytes: Uint8Array): void
     handleStreamMessage(): void
     createStream(): Promise<unknown>
     abort(error: Error): void
@@ -199,6 +200,28 @@ describe('a connection', () => {
     await until(() => handled.mock.calls.length === 4_000 || isCut())
     expect(isCut()).toBe(false)
   })
+})
+
+it('of clients that together hold too much in unfinished frames, the one that holds most is cut', async () => {
+  const { host: victim } = await createTestHost(1, admit({ 2: 'validator', 3: 'user', 4: 'user', 5: 'user' }))
+  await victim.start()
+  const peers = [await startHost(2), await startHost(3), await startHost(4), await startHost(5)]
+  for (const peer of peers) await peer.dial(victim.peerId, victim.multiaddrs())
+  await until(() => peers.every(({ peerId }) => victim.isConnected(peerId)))
+  const muxers = peers.map(peer => layersOf(victim, peer).muxer)
+  const states = () => muxers.map(({ maConn }) => maConn.status)
+  // stands for dozens of connections each
+  const hold = (at: number, part: number): void =>
+    muxers[at]!.onData(Buffer.concat([header(0, 0, 1, 0xffff_ffff)], part * networkLimits.unfinishedBytes))
+  hold(0, 3 / 4)
+  hold(1, 5 / 8)
+  expect(states()).toEqual(['open', 'open', 'open', 'open'])
+  hold(2, 1 / 2)
+  expect(states()).toEqual(['open', 'aborted', 'open', 'open'])
+  await peers[2]!.stop()
+  await until(() => !victim.isConnected(peers[2]!.peerId))
+  hold(3, 3 / 4)
+  expect(states()[3]).toBe('open')
 })
 
 describe('in a round of the event loop that another peer has filled', () => {

@@ -15,6 +15,7 @@ interface Decrypting {
   onTransportClosed(error?: Error): void
 }
 interface Framing {
+  readonly decoder: { readonly buffer: { readonly byteLength: number } }
   onData(data: { subarray(): Uint8Array }): void
   handleFrame(frame: { readonly header: Header }): void
   send(frame: unknown): boolean
@@ -84,8 +85,26 @@ function keepWritesLarge(stream: MessageStream & Buffering): void {
   Object.defineProperty(stream, 'maxMessageSize', { get: () => stream.sendWindowCapacity, set: () => {} })
 }
 
+/** The frames that clients have begun and not ended. Each may be megabytes long, and stay for as long as its sender likes. */
+class UnfinishedFrames {
+  readonly #bytes = new Map<MessageStream, number>()
+  #sum = 0
+
+  /** Notes what a connection holds now. While all together hold too much, cuts the one that holds most. */
+  note(connection: MessageStream, bytes: number): void {
+    this.#sum += bytes - (this.#bytes.get(connection) ?? 0)
+    if (bytes > 0) this.#bytes.set(connection, bytes)
+    else this.#bytes.delete(connection)
+    if (this.#sum <= networkLimits.unfinishedBytes) return
+    const [largest] = [...this.#bytes].reduce((one, other) => (other[1] > one[1] ? other : one))
+    this.note(largest, 0)
+    largest.abort(new Error('too many frames without an end'))
+  }
+}
+
 /** What the connections of a host share. */
-interface Time {
+interface Shared {
+  readonly unfinished: UnfinishedFrames
   /** By peer, since a new connection costs it little. */
   readonly shares: TimeShares
   readonly rounds: Rounds
@@ -93,9 +112,9 @@ interface Time {
   readonly isValidator: (peerId: string) => boolean
 }
 
-function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, time: Time): void {
-  const { shares, rounds } = time
-  const isValidator = time.isValidator(peerId)
+function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, shared: Shared): void {
+  const { shares, rounds, unfinished } = shared
+  const isValidator = shared.isValidator(peerId)
   let packets = 0
   let unsent = 0
 
@@ -130,7 +149,11 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
 
   // What has waited during a pause comes at once, in thousands of pieces that yamux would take apart in quadratic time.
   const decode = muxer.onData.bind(muxer)
-  muxer.onData = data => decode(data.subarray())
+  muxer.onData = data => {
+    decode(data.subarray())
+    if (!isValidator && connection.status === 'open') unfinished.note(connection, muxer.decoder.buffer.byteLength)
+  }
+  connection.addEventListener('close', () => unfinished.note(connection, 0))
 
   const handleFrame = muxer.handleFrame.bind(muxer)
   muxer.handleFrame = frame => {
@@ -171,11 +194,11 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
 
 /** Keeps the peers of a host from filling its memory or keeping its thread busy through yamux. */
 export class MuxerGuard {
-  readonly #time: Time
+  readonly #shared: Shared
   readonly #peers = new WeakMap<MessageStream, string>()
 
-  constructor(isValidator: Time['isValidator']) {
-    this.#time = { shares: new TimeShares(), rounds: new Rounds(), isValidator }
+  constructor(isValidator: Shared['isValidator']) {
+    this.#shared = { unfinished: new UnfinishedFrames(), shares: new TimeShares(), rounds: new Rounds(), isValidator }
   }
 
   /** Notes whose a connection is; a muxer is not told. */
@@ -193,9 +216,9 @@ export class MuxerGuard {
         createStreamMuxer: connection => {
           const peerId = this.#peers.get(connection)!
           // the first packet of a connection is handled before it can be paused
-          if (this.#time.shares.waitMs(peerId) > 0) throw new Error('the peer has to wait')
+          if (this.#shared.shares.waitMs(peerId) > 0) throw new Error('the peer has to wait')
           const muxer = factory.createStreamMuxer(connection)
-          guard(connection as MessageStream & Decrypting, muxer as unknown as Framing, peerId, this.#time)
+          guard(connection as MessageStream & Decrypting, muxer as unknown as Framing, peerId, this.#shared)
           return muxer
         },
       }

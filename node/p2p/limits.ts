@@ -46,6 +46,8 @@ export const networkLimits = {
   waitingFrames: 1_024,
   /** Encrypted packets, of 64 KiB at most, in which one frame of the muxer may come: twice a whole window. */
   packetsPerFrame: 64,
+  /** Bytes that all peers but validators together may have in frames that have not ended. */
+  unfinishedBytes: 64 * MiB,
   /** Frames that the muxer may queue while the peer reads nothing. Streams wait then, so these are its own replies. */
   unsentFrames: 4_096,
   /** And bytes: a peer can widen the windows of streams without reading. */
