@@ -1,9 +1,8 @@
 // Transfers that the auditor owes only because of an approval, a transfer or a block under a key that is revoked by now.
 // A lost store may have signed it, or a thief. Nothing tells them apart, so the operator has each paid or cancelled.
-import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { unsignedPayment } from '../shared/payment.ts'
 import type { Context } from './context.ts'
 import type { BlockOf, Settlement } from './money-store.ts'
 import type { Outbox } from './outbox.ts'
@@ -91,10 +90,7 @@ export class FrozenTransfers {
       for await (const { number } of money.blockBooks(user)) {
         const kept = store.blockAnswer(user, number)!
         const transactions = transactionsOf(kept)
-        const unsigned = (kept.unsigned ?? []).map(place => transactions[place]!)
-        // no bank pays for a block with an unsigned payment
-        const isRedeemable = unsignedPayment(unsigned, bytesOfHex(user)) === undefined
-        const paidFor = new Set(isRedeemable ? bookedOf(kept, transactions) : [])
+        const paidFor = new Set(bookedOf(kept, transactions))
         for (const verdict of signedOf(kept, transactions))
           found
             .get(verdict.payload)

@@ -12,7 +12,6 @@ import { identityOf } from '../shared/actor-home.ts'
 import { lostRecord } from '../shared/decided-records.ts'
 import { toMupibError } from '../shared/errors.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
-import { unsignedPayment } from '../shared/payment.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
 import { paidTransfers } from './paid-transfers.ts'
@@ -155,9 +154,6 @@ export async function recoverBlock(
         })
       : [],
   )
-  // no bank pays for a block with an unsigned payment
-  const others = transactions.filter((_, at) => !isSigned[at])
-  const isRedeemable = unsignedPayment(others, record.user) === undefined
   const unsigned = [...isSigned.keys()].filter(at => !isSigned[at])
   // the holder was promised these tokens, and the block has taken them
   const isOwed = (transaction: TransactionVerdict): boolean =>
@@ -165,7 +161,7 @@ export async function recoverBlock(
     parts.settling.consumedIn(transaction) > 0n
   const givenUp = counted.filter(isOwed)
   const booked = { user, number, record: digest, height, transactions: counted.filter(one => !isOwed(one)), givenUp }
-  const changes = [...ruled, parts.settling.book(booked, { isRedeemable, mayBeThiefs })]
+  const changes = [...ruled, parts.settling.book(booked, { mayBeThiefs })]
   return {
     operations: [
       ...store.putBlock(user, {

@@ -185,8 +185,8 @@ export class Settling {
   }
 
   /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. */
-  book(decided: DecidedBlock, { isRedeemable, mayBeThiefs } = { isRedeemable: true, mayBeThiefs: false }): Change {
-    const due = isRedeemable ? this.#redemptionsOf(decided) : []
+  book(decided: DecidedBlock, { mayBeThiefs } = { mayBeThiefs: false }): Change {
+    const due = this.#redemptionsOf(decided)
     // a thief can make up tokens in any bank's name for which nobody is charged
     const books = [...(mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
     for (const { payload } of decided.transactions) this.#recent.delete(payload)

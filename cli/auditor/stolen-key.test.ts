@@ -135,11 +135,11 @@ it('gives a user the money for tokens that it had given up, and that the thief h
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0 }, store)
-  const user = await world.user(6)
+  const user = await world.user(7)
   const late = { details: { deadline: 1 } }
   const queued = await world.buy(robbed, user, user.tokens.slice(0, 1))
   const beside = await world.buy(robbed, user, user.tokens.slice(1, 3), late)
-  const alone = await world.buy(robbed, user, user.tokens.slice(3), late)
+  const alone = await world.buy(robbed, user, user.tokens.slice(3, 6), late)
   expect([queued, beside, alone].map(({ said }) => said)).toEqual([
     'approved',
     'declined deadline_passed',
@@ -147,7 +147,8 @@ it('gives a user the money for tokens that it had given up, and that the thief h
   ])
   await robbed.close()
   decideBlock(world.net.ledger, user.identity.key, [queued.payment, beside.payment])
-  decideBlock(world.net.ledger, user.identity.key, [alone.payment, beside.payment])
+  const unsigned = { ...world.pay(user, user.tokens.slice(6)), signature: new Uint8Array(64) }
+  decideBlock(world.net.ledger, user.identity.key, [unsigned, alone.payment, beside.payment])
 
   const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
   world.onClose(() => auditor.close())
@@ -320,9 +321,11 @@ it.for([
   },
 )
 
-it('does not show as received what is in a block for which no bank pays', async () => {
+it('is paid for a payment beside which the thief has put an unsigned one', async () => {
   const { auditor } = await afterShowing({ amount: 2n, isGenuine: true, steal: (...both) => [both] })
-  expect(await auditor.frozen.list()).toMatchObject([{ amount: 2n, received: 0n }])
+  await auditor.flush()
+  expect(await auditor.frozen.list()).toMatchObject([{ amount: 2n, received: 2n }])
+  expect((await auditBooks(auditor)).redemptions).toMatchObject([{ amount: '2', state: 'redeemed' }])
 })
 
 it('freezes what it owes for forged tokens in a block that it had taken for one of a lost store', async () => {

@@ -415,14 +415,17 @@ describe('redemption', () => {
     expect(balanceOf(auditor)).toBe(before + 5n)
   })
 
-  it('passes on to the holder what the auditor has given up: once, and only what was consumed', async () => {
-    const { key, account, tokens } = await user(4, 4)
+  it('passes on to the holder what the auditor has given up: once, and only what it was paid', async () => {
+    const { key, account, tokens } = await user(5, 5)
     const { certificate } = await identify(net, 'auditor', 'auditor', auditorKey)
     const payments = [pay(key, tokens[0]!), pay(key, tokens[0]!, tokens[1]!, tokens[2]!), pay(key, tokens[3]!)]
-    const answer = decideBlock(net.ledger, key, payments)
+    const answer = decideBlock(net.ledger, key, [
+      ...payments,
+      { ...pay(key, tokens[4]!), signature: new Uint8Array(64) },
+    ])
     const before = balanceOf(auditor)
     // a thief of the auditor's key may have come first
-    const givenUp = { [(await redeem(answer)).results[0]!.record]: [1, 1, 9] }
+    const givenUp = { [(await redeem(answer)).results[0]!.record]: [1, 1, 3, 9] }
     await expect(bank.redeem([answer], 'operator', givenUp)).rejects.toMatchObject({ code: 'wrong_role' })
     const { results } = await bank.redeem([answer, answer], certificate, givenUp)
     expect(results.map(({ amount }) => amount)).toEqual([2n, 2n])

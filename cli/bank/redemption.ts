@@ -6,8 +6,8 @@ import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { createAmount } from '../../proto/money.ts'
+import { verifyPayload } from '../../proto/token.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
-import { unsignedPayment } from '../shared/payment.ts'
 import type { Redemption } from './account-store.ts'
 import { type AccountId, redeemEvent, repayEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
@@ -33,6 +33,9 @@ interface Claim {
   readonly consumed: ReadonlyMap<number, readonly number[]>
   readonly givenUp: readonly TransactionVerdict[]
 }
+
+const isSignedBy = (holder: Uint8Array, { payload, signature }: TransactionVerdict): boolean =>
+  verifyPayload(payload, holder, signature)
 
 export class Redemptions {
   readonly #context: Context
@@ -79,18 +82,28 @@ export class Redemptions {
     const auditor = this.#auditorOf(signer, by)
     if (auditor === undefined)
       throw new MupibError('wrong_role', `record ${record} is not signed by this auditor`, { field, record })
-    if (!this.#context.accounts.redemption(record)) this.#checkHolder(record, transactions, user.key, field)
-    const tokens = transactions.flatMap(transaction => transaction.tokens)
     const places = new Set(givenUp[record])
-    const named = transactions.filter(({ index }) => places.has(index))
-    return { auditor, record, user: toHex(user.key), number, consumed: this.#consumedOf(tokens), givenUp: named }
+    const isNamed = ({ index }: TransactionVerdict): boolean => places.has(index)
+    // a block is paid for once, so a repeat needs only the payments whose money goes on
+    const signed = this.#context.accounts.redemption(record)
+      ? transactions.filter(payment => isNamed(payment) && isSignedBy(user.key, payment))
+      : this.#signedOf(record, transactions, user.key, field)
+    const consumed = this.#consumedOf(signed.flatMap(({ tokens }) => tokens))
+    return { auditor, record, user: toHex(user.key), number, consumed, givenUp: signed.filter(isNamed) }
   }
 
-  #checkHolder(record: Digest, transactions: readonly TransactionVerdict[], holder: Uint8Array, field: string): void {
-    const unsigned = unsignedPayment(transactions, holder)
-    if (!unsigned) return
+  /**
+   * Returns the payments that have consumed tokens and are signed (BT4). An unsigned one does not spoil the others, or a
+   * thief of the auditor's key could have their tokens consumed for nothing. Throws `bad_signature` if all are unsigned.
+   */
+  #signedOf(record: Digest, transactions: readonly TransactionVerdict[], holder: Uint8Array, field: string) {
+    const consuming = transactions.filter(({ tokens }) => tokens.some(({ use }) => use === 'consumed'))
+    const signed = consuming.filter(payment => isSignedBy(holder, payment))
+    const unsigned = consuming.find((payment, at) => payment !== signed[at])
+    if (!unsigned) return signed
     const { payload, index } = unsigned
     this.#context.log({ kind: 'unsigned_payment', record, transaction: index, payload })
+    if (signed.length > 0) return signed
     throw new MupibError('bad_signature', `payment ${payload} is not signed by its holder for this auditor`, {
       field,
       record,

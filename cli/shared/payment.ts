@@ -15,7 +15,6 @@ import {
   TokenHasher,
   verifyPayload,
 } from '../../proto/token.ts'
-import type { TransactionVerdict } from '../../proto/verdict.ts'
 import { FieldReader } from './config.ts'
 import { certificateBytes } from './identity.ts'
 import { informationDigest, informationLimits, type PaymentInformation } from './information.ts'
@@ -307,13 +306,3 @@ export function readSignedParts(value: unknown, auditor: string, holder: Uint8Ar
   if (verifyPayload(digest, holder, signature)) return { digest, time }
   throw new MupibError('bad_signature', `${auditor} shows a payment that this holder did not sign`)
 }
-
-/** Returns the first payment in a certified block that consumed tokens without its holder's signature (BT4). */
-export const unsignedPayment = (
-  transactions: readonly TransactionVerdict[],
-  holder: Uint8Array,
-): TransactionVerdict | undefined =>
-  transactions.find(
-    ({ payload, signature, tokens }) =>
-      tokens.some(({ use }) => use === 'consumed') && !verifyPayload(payload, holder, signature),
-  )
