@@ -155,10 +155,7 @@ export async function recoverBlock(
       : [],
   )
   const unsigned = [...isSigned.keys()].filter(at => !isSigned[at])
-  // the holder was promised these tokens, and the block has taken them
-  const isOwed = (transaction: TransactionVerdict): boolean =>
-    isGivenUp(parts.authorizations.known(transaction.payload)!.statement.answer) &&
-    parts.settling.consumedIn(transaction) > 0n
+  const isOwed = (transaction: TransactionVerdict): boolean => isRevoked && isTakenFromHolder(parts, transaction)
   const givenUp = counted.filter(isOwed)
   const booked = { user, number, record: digest, height, transactions: counted.filter(one => !isOwed(one)), givenUp }
   const changes = [...ruled, parts.settling.book(booked, { mayBeThiefs })]
@@ -193,6 +190,13 @@ export async function recoverBlock(
       for (const { done } of changes) done?.()
     },
   }
+}
+
+/** Returns whether a block has consumed tokens that were promised to their holder, and that no vendor can be owed for. */
+function isTakenFromHolder({ authorizations, settling }: RulingParts, transaction: TransactionVerdict): boolean {
+  const { answer, reason } = authorizations.known(transaction.payload)!.statement
+  // after `store_lost`, a vendor may still show an approval
+  return isGivenUp(answer) && reason !== storeLost && settling.consumedIn(transaction) > 0n
 }
 
 /** What a lost block implies for one of its payments. */

@@ -160,6 +160,15 @@ it('gives a user the money for tokens that it had given up, and that the thief h
   expect(await tokenStates(auditor, user.key, ['bank-1-1'])).toEqual({ 'bank-1-1': 'consumed' })
 })
 
+it('gives a user nothing back for a payment that a lost store may have approved', async () => {
+  const { world, user, auditor } = await afterTheft({}, (world, user) =>
+    decideBlock(world.net.ledger, user.identity.key, [world.pay(user, [user.tokens[0]!, altered(user.tokens[1]!)])]),
+  )
+  await auditor.flush()
+  expect((await auditBooks(auditor)).redemptions).toMatchObject([{ amount: '1', state: 'redeemed' }])
+  expect(world.bank.account(user.key).balance).toBe(0n)
+})
+
 it('stops at a backdated block with an unsigned payment, which no lost store of its own can have made', async () => {
   const world = await startWorld()
   const robbed = await world.auditor({})

@@ -1,5 +1,5 @@
 import * as path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
@@ -415,7 +415,7 @@ describe('redemption', () => {
     expect(balanceOf(auditor)).toBe(before + 5n)
   })
 
-  it('passes on to the holder what the auditor has given up: once, and only what it was paid', async () => {
+  it('passes on to the holder what the auditor has given up under a revoked key: once, and only what it was paid', async () => {
     const { key, account, tokens } = await user(5, 5)
     const { certificate } = await identify(net, 'auditor', 'auditor', auditorKey)
     const payments = [pay(key, tokens[0]!), pay(key, tokens[0]!, tokens[1]!, tokens[2]!), pay(key, tokens[3]!)]
@@ -427,6 +427,9 @@ describe('redemption', () => {
     // a thief of the auditor's key may have come first
     const givenUp = { [(await redeem(answer)).results[0]!.record]: [1, 1, 3, 9] }
     await expect(bank.redeem([answer], 'operator', givenUp)).rejects.toMatchObject({ code: 'wrong_role' })
+    expect((await bank.redeem([answer], certificate, givenUp)).results).toMatchObject([{ amount: 4n }])
+    const isRevoked = vi.spyOn(bank.home.members, 'isRevoked').mockReturnValue(true)
+    onTestFinished(() => isRevoked.mockRestore())
     const { results } = await bank.redeem([answer, answer], certificate, givenUp)
     expect(results.map(({ amount }) => amount)).toEqual([2n, 2n])
     expect([balanceOf(account), balanceOf(auditor)]).toEqual([2n, before + 2n])

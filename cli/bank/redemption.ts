@@ -1,6 +1,7 @@
 // Message 10 in figure 1 of the first paper: an auditor presents the ledger's certified answer to a token block, and
 // is paid for this bank's consumed tokens, each only once. The bank relies only on what it verified against genesis.
-// The auditor may name payments that it had given up. What it is paid for those goes on to their holder, also once.
+// In a block under a revoked key, the auditor may name payments that it had given up. What it is paid for those
+// goes on to their holder, also once.
 import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -82,7 +83,8 @@ export class Redemptions {
     const auditor = this.#auditorOf(signer, by)
     if (auditor === undefined)
       throw new MupibError('wrong_role', `record ${record} is not signed by this auditor`, { field, record })
-    const places = new Set(givenUp[record])
+    // or a thief of the present key could give users back all that they have ever spent
+    const places = new Set(this.#context.home.members.isRevoked(signer) ? givenUp[record] : [])
     const isNamed = ({ index }: TransactionVerdict): boolean => places.has(index)
     // a block is paid for once, so a repeat needs only the payments whose money goes on
     const signed = this.#context.accounts.redemption(record)
@@ -173,15 +175,16 @@ export class Redemptions {
 
   /** Returns what the holder has got, now or before. What lacks money or an account is left for the next request. */
   #repay(draft: BooksDraft, { auditor, record, user, givenUp }: Claim): bigint {
+    const holder = this.#context.accounts.heirOf(user)
     let repaid = 0n
     for (const { index, tokens } of givenUp) {
       let amount = 0n
       for (const [publication, { length }] of this.#consumedOf(tokens))
         amount += draft.useOf(publication)!.value * BigInt(length)
-      if (amount === 0n) continue
+      if (amount === 0n || holder === auditor) continue
       const occasion = { reference: `${record}/${index}`, time: Date.now(), amount: createAmount(amount) }
       // a conflict means that the holder had another key when it was booked
-      if ('entry' in draft.post(repayEvent(occasion, auditor, this.#context.accounts.heirOf(user)))) repaid += amount
+      if ('entry' in draft.post(repayEvent(occasion, auditor, holder))) repaid += amount
     }
     return repaid
   }
