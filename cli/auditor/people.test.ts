@@ -90,6 +90,25 @@ it('a new key gets no credit while the old one has some', async () => {
   expect((await world.buy(auditor, second, second.tokens)).said).toBe('pending')
 })
 
+it('a block that a start closes for a new key is submitted once', async () => {
+  const memory = createMemoryDatabase()
+  const auditor = await open({}, memory)
+  const pair = async () => {
+    const first = await world.user(2)
+    return [first, await withNewKey(first.identity.certificate.name, [first])] as const
+  }
+  let [first, second] = await pair()
+  // a start takes up the queues in the order of their keys
+  while (first.key > second.key) [first, second] = await pair()
+  await cheat(auditor, first, 1)
+  expect((await world.buy(auditor, second, second.tokens.map(altered))).said).toBe('approved')
+  const { decidedBlocks } = auditor.queues
+  await opened.pop()!.close()
+  const again = await open({ early: { share: 1_000 } }, memory)
+  await again.queues.flush()
+  expect([again.context.hasFailed, again.queues.decidedBlocks]).toEqual([false, decidedBlocks + 1])
+})
+
 it('a revoked certificate replaces no key, even on a payment that is dated before a recovery', async () => {
   const auditor = await open()
   const user = await world.user(1)

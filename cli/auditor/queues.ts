@@ -7,7 +7,7 @@ import { TurnOfEach } from '../../node/turn.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { decodeHeader } from '../../proto/chain.ts'
-import { MupibError } from '../../proto/errors.ts'
+import { assert, MupibError } from '../../proto/errors.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import type { SignedRecord, TokenBlock } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
@@ -80,6 +80,9 @@ export class Queues {
     for (const user of this.#users.values()) {
       this.#blocks += user.state.last.number
       if (user.record) void this.#submit(user, user.record)
+    }
+    // only now: this may close a block of a later key, which is submitted once it is on disk
+    for (const user of this.#users.values()) {
       this.noteTrust(user.name)
       this.#planFlush(user)
     }
@@ -271,6 +274,8 @@ export class Queues {
     try {
       const start = performance.now()
       const answer = await this.#parts.client.submit(record)
+      // the rules would take it for the verdict on the next block
+      assert(user.record === record, 'a verdict comes once, for the open block')
       this.#context.shares.countAnswer(user.name, record.bytes.length, answer.answer)
       this.#decided(user, answer, performance.now() - start)
     } catch (error) {

@@ -82,6 +82,11 @@ export const auditorBugs: readonly PlantedBug[] = [
       '        user.record = record\n',
       '        user.record = record\n        if (BUG) void this.#submit(user, record)\n',
     ),
+    change(
+      queues,
+      'done: () => void this.#submit(user, record),',
+      'done: () => void (BUG || this.#submit(user, record)),',
+    ),
   ),
   bugInDeath(
     'old-trust-after-start',
