@@ -15,7 +15,13 @@ import { openWalletHome } from '../wallet/home.ts'
 import { hasLapsed } from './limits.ts'
 import { closeWithoutVendor, closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
 import type { Reputation } from './relays.ts'
-import { type ClientChannelShown, notOpenYet, type OpeningOptions, WalletChannels } from './wallet-channels.ts'
+import {
+  type ClientChannelShown,
+  isUnopened,
+  notOpenYet,
+  type OpeningOptions,
+  WalletChannels,
+} from './wallet-channels.ts'
 
 /** Whose channels: a wallet's folder, or a network's with the user's name. */
 export interface Whose {
@@ -95,8 +101,6 @@ export function closeChannel(whose: Whose, given: string | undefined, options: C
     return unlessAborted(interrupted, channels.settled(channel))
   })
 }
-
-const isUnopened = (error: unknown): boolean => ['not_found', 'undecided'].includes(toMupibError(error).code)
 
 async function closed(
   channels: WalletChannels,

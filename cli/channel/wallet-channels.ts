@@ -81,6 +81,9 @@ export const neverOpened: readonly ErrorCode[] = [
   'wrong_network',
 ]
 
+/** Returns whether a bank or an auditor has answered that the ledger does not have a channel. */
+export const isUnopened = (error: unknown): boolean => ['not_found', 'undecided'].includes(toMupibError(error).code)
+
 export const notOpenYet = (channel: Digest): MupibError =>
   new MupibError('undecided', 'this channel is not open yet', { hint: `mupib channel open --channel ${channel}` })
 
@@ -172,7 +175,10 @@ export class WalletChannels {
   async goOn(channel: Digest): Promise<ClientChannelShown> {
     const { terms } = this.#stored(channel)
     if (!this.store.certified(channel)) {
-      const signatures = await this.#offer(channel)
+      const signatures = await this.#offer(channel).catch(async (error: unknown) => {
+        if (hasLapsed(terms, this.home.genesis)) await this.#checkOpened(channel)
+        throw error
+      })
       await this.learn(await this.ledger.open(channel, terms, signatures))
     }
     try {
@@ -184,6 +190,15 @@ export class WalletChannels {
       await this.listening(channel)
     }
     return this.shown(channel)
+  }
+
+  /** Throws `too_late` if the ledger has not opened a draft that has lapsed. Its vendor may never answer again. */
+  async #checkOpened(channel: Digest): Promise<void> {
+    const failure = await this.ask(channel).then(() => undefined, toMupibError)
+    if (failure && isUnopened(failure))
+      throw new MupibError('too_late', 'it is too late to open this channel', {
+        hint: 'any money that the bank took for it comes back; open a new one',
+      })
   }
 
   /** Offers the terms to the vendor, which signs the same terms again. */

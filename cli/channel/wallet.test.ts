@@ -488,6 +488,17 @@ describe('a channel of a wallet', () => {
     expect(await showChannels(pair.whose)).toMatchObject([{ state: 'lapsed' }])
   })
 
+  it('is not waited for any more once its draft has lapsed and its vendor is gone', async () => {
+    const pair = await Pair.start()
+    vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))
+    await expect(pair.open()).rejects.toThrow('is not its signature')
+    const [{ channel }] = (await showChannels(pair.whose)) as [ClientChannelShown]
+    await pair.till.stop()
+    await expect(openChannel(pair.whose, { channel })).rejects.toMatchObject({ code: 'unreachable' })
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 2 * channelLimits.openWithinMs)
+    await expect(openChannel(pair.whose, { channel })).rejects.toMatchObject({ code: 'too_late' })
+  })
+
   it('stays a draft that can be opened after a close that reached nobody', async () => {
     const pair = await Pair.start()
     vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))
