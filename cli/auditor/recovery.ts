@@ -17,7 +17,7 @@ import type { AuditorHome, Change, Context } from './context.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
-import type { AuditorStore, KeptOpenPayment, LostBlock } from './store.ts'
+import type { AuditorStore, KeptOpenPayment, LostBlock, TakenPayment } from './store.ts'
 
 interface RulingParts {
   readonly settling: Settling
@@ -51,7 +51,7 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
   const elsewhere = [...paid.values()].filter(({ statement }) => !store.payments.authorization(statement.payload))
   await context.write([
     ...elsewhere.flatMap(transfer => takeUpTransfer(parts, transfer)),
-    await forgetWaiting(context),
+    ...(await forgetWaiting(context, parts, paid)),
     {
       operations: [
         store.putRecovery({ at, isComplete: true }),
@@ -232,26 +232,38 @@ function ruleOn(
   return [ruling, settling.restore({ payload, worth, transfer, isPaid: true, shownUnder })]
 }
 
-/** Restores a payment that is in no block. It must have been approved, because the bank has paid its vendor. */
-function takeUpTransfer({ authorizations, settling }: RecoveryParts, transfer: SignedStatement<Transfer>): Change[] {
+/**
+ * Restores a payment that is in no block. It must have been approved, because the bank has paid its vendor. `held` is
+ * the payment, if the store has it.
+ */
+function takeUpTransfer(
+  { authorizations, settling }: RecoveryParts,
+  transfer: SignedStatement<Transfer>,
+  held?: TakenPayment,
+): Change[] {
   const { payload, amount } = transfer.statement
+  const about = held ? { worth: held.worth, vendorName: held.payment.details.vendor } : { worth: amount }
   return [
     authorizations.rule(payload, { answer: 'approved' }),
-    settling.restore({ payload, worth: amount, transfer, isPaid: true }),
+    settling.restore({ payload, ...about, transfer, isPaid: true }),
   ]
 }
 
 /**
- * Forgets payments that an old copy has outside blocks: the lost store may have answered them since, just like later
- * ones.
+ * Forgets payments that an old copy holds outside blocks: the lost store may have answered them since, just like later
+ * ones. Those that were paid for stay, and are queued.
  */
-async function forgetWaiting({ store }: Context): Promise<Change> {
-  const operations = []
+async function forgetWaiting({ store }: Context, parts: RecoveryParts, paid: Paid): Promise<Change[]> {
+  const changes: Change[] = []
   for (const user of await store.users()) {
     const inBlock = store.block(user, store.user(user)!.last.number + 1)?.sequences ?? []
-    for (const { sequence, digest } of await store.openPayments(user))
-      if (!inBlock.includes(sequence) && store.payments.authorization(digest)?.statement.answer === 'pending')
-        operations.push(store.dropOpenPayment(user, sequence), store.payments.dropAuthorization(digest))
+    for (const { sequence, digest, payment } of await store.openPayments(user)) {
+      if (inBlock.includes(sequence) || isDecided(store, digest)) continue
+      const transfer = paid.get(digest)
+      if (transfer) changes.push(...takeUpTransfer(parts, transfer, payment))
+      else
+        changes.push({ operations: [store.dropOpenPayment(user, sequence), store.payments.dropAuthorization(digest)] })
+    }
   }
-  return { operations }
+  return changes
 }
