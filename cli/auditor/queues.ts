@@ -51,6 +51,8 @@ export class Queues {
   readonly #users = new Map<string, User>()
   /** Users whose next block has a number that a lost store had used. They wait until that block is taken up. */
   readonly #overtaken = new Map<string, User | undefined>()
+  /** Users with a lost block that is taken up once their open block has its answer. */
+  readonly #deferred = new Set<string>()
   readonly #takingUp = new TurnOfEach<string>()
   #timer: NodeJS.Timeout | undefined
   #flushAt = Number.POSITIVE_INFINITY
@@ -118,8 +120,9 @@ export class Queues {
     const { store } = this.#context
     const lost = (await store.lostBlocks()).filter(({ user }) => user === name)
     const before = this.#users.get(name) ?? this.#overtaken.get(name)
-    // an open block has a number that is used, so the ledger will refuse it
-    if (lost.length === 0 || (before?.state.block && !this.#overtaken.has(name))) return
+    if (lost.length === 0) return
+    // the open block is either refused, or the one that the lost block follows
+    if (before?.state.block && !this.#overtaken.has(name)) return void this.#deferred.add(name)
     this.#setAside(name)
     await this.#context.written()
     for (const block of lost) await this.#context.write([await this.#recovered(block)])
@@ -131,6 +134,7 @@ export class Queues {
     this.#overtaken.delete(name)
     this.#context.log({ kind: 'recovered', user: name, blocks: lost.length })
     this.noteTrust(name)
+    if (before?.state.isFlushing || user.idle.length > 0) this.#step(user, { type: 'flush', now: Date.now() })
     this.#planFlush(user)
     this.#wakeIdle(user)
   }
@@ -204,8 +208,10 @@ export class Queues {
 
   #debtor({ name, state }: User): Debtor {
     const { book } = this.#parts
-    const earlier = book.people.replacedBy(name).map(key => this.#users.get(key)?.state)
-    const hasEarlierRisk = earlier.some(other => other && (other.worth.size > 0 || other.awaitsTrust))
+    const hasEarlierRisk = book.people.replacedBy(name).some(key => {
+      const other = this.#users.get(key)?.state
+      return other ? other.worth.size > 0 || other.awaitsTrust : this.#overtaken.has(key)
+    })
     return { gamma: book.trustState(name).gamma, limit: state.limit.amount, hasEarlierRisk }
   }
 
@@ -284,6 +290,7 @@ export class Queues {
         this.#refused(user, record.record.number, record.digest, error.code)
       else this.#context.stopOn(error)
     }
+    if (this.#deferred.delete(user.name)) this.noteLost(user.name)
   }
 
   #refused(user: User, number: number, record: Digest, refusal: Refusal): void {
@@ -358,13 +365,15 @@ export class Queues {
    * something.
    */
   async flush(name?: string): Promise<number> {
-    const users =
-      name === undefined ? [...this.#users.values()] : [this.#users.get(name)].filter(user => user !== undefined)
-    const busy = users.filter(
-      ({ state }) => state.block || state.awaitsTrust || state.queue.length > 0 || state.held.length > 0,
-    )
+    const names = name === undefined ? [...this.#users.keys(), ...this.#overtaken.keys()] : [name]
+    const busy = names
+      .flatMap(key => this.#users.get(key) ?? this.#overtaken.get(key) ?? [])
+      .filter(
+        ({ state }) => state.block || state.awaitsTrust || state.refusal || state.queue.length + state.held.length > 0,
+      )
     const idle = busy.map(user => new Promise<void>(resolve => user.idle.push(resolve)))
-    for (const user of busy) this.#step(user, { type: 'flush', now: Date.now() })
+    // the others are flushed once their lost block is taken up
+    for (const user of busy) if (this.#users.has(user.name)) this.#step(user, { type: 'flush', now: Date.now() })
     await Promise.all(idle)
     return busy.length
   }

@@ -1,0 +1,121 @@
+// A user's queue where rare things meet: refused blocks, flushes, old copies, and late blocks of a lost store.
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import type { Database } from '../../node/storage/database.ts'
+import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { until } from '../../node/testing/waiting.ts'
+import { withResolvers } from '../../node/with-resolvers.ts'
+import { decodeRecord } from '../../proto/records.ts'
+import { auditBooks } from '../testing/audit.ts'
+import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
+import { kept } from '../testing/stores.ts'
+import type { Auditor } from './auditor.ts'
+
+let world: AuditorWorld
+let first: Auditor
+let store: ReturnType<typeof createMemoryDatabase>
+let user: TestUser
+
+beforeEach(async () => {
+  world = await AuditorWorld.start()
+  store = createMemoryDatabase()
+  first = await world.auditor({ trust: { w0: 6 } }, kept(store))
+  user = await world.user(12)
+})
+afterEach(() => world.close())
+
+const lastAnswer = async (auditor: Auditor, digest: string): Promise<string> =>
+  said((await auditor.authorization(digest))!)
+
+/** Has the auditor close a block of six tokens, which the ledger holds back. */
+async function closeBlock(from = 0): Promise<string> {
+  world.net.ledger.isHolding = true
+  const { digest } = await world.buy(first, user, user.tokens.slice(from, from + 6))
+  await until(() => world.net.ledger.waitingRecords === 1)
+  return digest
+}
+
+async function recoverWith(copy: Database): Promise<Auditor> {
+  await first.close()
+  const auditor = await world.auditorAt(first.home, copy, true)
+  world.onClose(() => auditor.close())
+  return auditor
+}
+
+it('a flush ends the refusal of a block that had only a pending payment', async () => {
+  world.onClose(() => first.close())
+  for (const validator of world.net.validators)
+    validator.script = (frame, reply) => {
+      if (frame.type === 'submit') reply({ type: 'error', code: 'certificate_dead', message: 'dead', hint: undefined })
+      return frame.type === 'submit'
+    }
+  const { digest } = await world.buy(first, user, user.tokens.slice(0, 6))
+  expect(await lastAnswer(first, digest)).toBe('declined block_refused')
+  await first.queues.flush()
+  expect((await world.buy(first, user, user.tokens.slice(6, 7))).said).toBe('approved')
+})
+
+it('a flush goes on after a lost block has taken the number of its own', async () => {
+  await closeBlock()
+  const auditor = await recoverWith(createMemoryDatabase())
+  const { queues } = auditor
+  await world.buy(auditor, user, user.tokens.slice(6, 7))
+  const flushed = queues.flush()
+  await until(() => world.net.ledger.waitingRecords === 2)
+  world.net.ledger.release()
+  await flushed
+  expect(queues.state(user.key)).toMatchObject({ last: { number: 2 }, queuedTokens: 0 })
+})
+
+it('a flush waits for a lost block that is being taken up', async () => {
+  await closeBlock()
+  const auditor = await recoverWith(createMemoryDatabase())
+  await world.buy(auditor, user, user.tokens.slice(6, 7))
+  const { promise: isSetAside, resolve } = withResolvers<{ flushed: Promise<number> }>()
+  const { store } = auditor.context
+  const openPayments = store.openPayments.bind(store)
+  vi.spyOn(store, 'openPayments').mockImplementationOnce(name => {
+    resolve({ flushed: auditor.queues.flush() })
+    return openPayments(name)
+  })
+  world.net.ledger.release()
+  expect(await (await isSetAside).flushed).toBe(1)
+  expect(auditor.queues.state(user.key)).toMatchObject({ last: { number: 2 }, queuedTokens: 0 })
+})
+
+it('a payment that an old copy holds stays approved if the bank has paid for it since', async () => {
+  await closeBlock()
+  const held = await world.buy(first, user, user.tokens.slice(6, 11))
+  const copy = store.snapshot()
+  world.net.ledger.release()
+  expect([held.said, await lastAnswer(first, held.digest)]).toEqual(['pending', 'approved'])
+  await first.outbox.settled()
+  const auditor = await recoverWith(copy)
+  expect(await lastAnswer(auditor, held.digest)).toBe('approved')
+  await auditor.flush()
+  const { checks, redemptions, settlements } = await auditBooks(auditor)
+  expect(checks.filter(({ holds }) => !holds)).toEqual([])
+  expect(redemptions.map(({ amount }) => amount)).toEqual(['6', '5'])
+  expect(settlements.find(({ payload }) => payload === held.digest)).toMatchObject({ worth: '5', state: 'paid' })
+})
+
+it('a lost block is taken up that is decided while the one before awaits its answer', async () => {
+  const { ledger, validators } = world.net
+  const digest = await closeBlock()
+  const copy = store.snapshot()
+  ledger.release()
+  await lastAnswer(first, digest)
+  await closeBlock(6)
+  const answers: (() => void)[] = []
+  for (const validator of validators)
+    validator.script = (frame, reply) => {
+      if (frame.type !== 'submit') return false
+      answers.push(() => reply({ type: 'answer', answer: ledger.answers.get(decodeRecord(frame.record).digest)! }))
+      return true
+    }
+  const auditor = await recoverWith(copy)
+  const looked = vi.spyOn(auditor.context.store, 'lostBlocks')
+  ledger.release()
+  await until(() => looked.mock.settledResults.some(({ type }) => type === 'fulfilled'))
+  for (const answer of answers) answer()
+  await until(() => auditor.queues.state(user.key)?.last.number === 2)
+})
