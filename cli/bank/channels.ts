@@ -280,7 +280,8 @@ export class Channels implements ChannelOwner {
   }
 
   #contested(draft: BooksDraft, { channel, terms }: ChannelFile): void {
-    if (isFormerKey(this.#context, toHex(terms.client))) return
+    // a recovery does not know yet whose keys were replaced, and would blame them for their thieves
+    if (this.#context.tokens.isRecovering() || isFormerKey(this.#context, toHex(terms.client))) return
     const finding = { kind: 'contested_close', channel, time: Date.now() } as const
     draft.add(this.#context.reputations.put(toHex(terms.client), finding))
     this.#context.log({ kind: 'misconduct', account: toHex(terms.client), what: finding.kind, channel })

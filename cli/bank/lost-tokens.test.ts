@@ -11,7 +11,7 @@ import { certificateToPem } from '../../proto/certificates.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
 import { decodeRecord, type Return, signRecord, unnumbered } from '../../proto/records.ts'
-import { createTestChannel } from '../../proto/testing/channel.ts'
+import { createTestChannel, type TestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
 import { writeKeyFile } from '../shared/files.ts'
@@ -57,11 +57,17 @@ const balance = (of: SigningKey): bigint => bank.account(toHex(of.publicKey)).ba
 const faults = async (): Promise<readonly string[]> => (await bank.books()).check.faults
 const unpaid = (publication: number) => expect.stringContaining(`paid for the tokens of publication ${publication},`)
 
-/** Alice pays the shop 6 of 30 through a channel. */
-async function payShop(): Promise<void> {
+/** Opens a channel of 30 from Alice to the shop. */
+async function openToShop(): Promise<TestChannel> {
   const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
   const channel = createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms)
   await bank.openChannel(channel)
+  return channel
+}
+
+/** Alice pays the shop 6 of 30 through a channel. */
+async function payShop(): Promise<void> {
+  const channel = await openToShop()
   await bank.channels.close(channel.channel, channel.byVendor(2))
 }
 
@@ -420,6 +426,19 @@ describe('with a key that was replaced', () => {
     await bank.openAccount(next.certificate)
     return { bought, ...next }
   }
+
+  it('nobody is blamed for what a thief did with it after the copy was made', async () => {
+    await open('alice', 30)
+    await openAccount(bank, net, 'vendor', 'shop')
+    const channel = await openToShop()
+    const copy = store.snapshot()
+    const { certificate, key } = await rekey()
+    await bank.openAccount(certificate)
+    for (const claim of [channel.byClient(1), channel.byVendor(2)]) await bank.channels.close(channel.channel, claim)
+    await restart(copy)
+    await bank.openAccount(certificate)
+    expect(await bank.reputation(toHex(key.publicKey))).toMatchObject({ reputation: 100 })
+  })
 
   it('a deposit that is booked again for a replaced key pays for its lost tokens', async () => {
     await open('alice', 0)
