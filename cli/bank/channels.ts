@@ -27,7 +27,7 @@ import {
   signedFile,
 } from '../channel/escrow/rules.ts'
 import { Alarm } from '../shared/timers.ts'
-import { type AccountId, escrowEvent, type Posted, settleEvent } from './accounts.ts'
+import { type AccountId, escrowEvent, moveEvent, type Posted, settleEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
 import type { Context } from './context.ts'
@@ -237,11 +237,28 @@ export class Channels implements ChannelOwner {
       const { accounts } = this.#context
       if (!accounts.account(accounts.payeeOf(toHex(terms.vendor)))) return false
       // the client's money has moved if it has a new key
-      if (!('entry' in postEscrow(draft, channel, accounts.heirOf(toHex(terms.client)), amount))) return false
+      const client = accounts.heirOf(toHex(terms.client))
+      this.#gather(draft, channel, client, amount)
+      if (!('entry' in postEscrow(draft, channel, client, amount))) return false
       if (payout) this.#pay(draft, file, { ...payout, returned: zeroAmount })
     }
     draft.add(...this.#context.channels.putUnbacked(file, false))
     return true
+  }
+
+  /** Moves what a client's newest key lacks for a channel from its former keys, if they have that much. */
+  #gather(draft: BooksDraft, channel: Digest, client: AccountId, amount: bigint): void {
+    const former = this.#context.accounts.keysOf(client).slice(1)
+    let lacking = amount - draft.balanceOf(client)
+    if (former.reduce((sum, key) => sum + draft.balanceOf(key), 0n) < lacking) return
+    for (const key of former) {
+      const balance: bigint = draft.balanceOf(key)
+      const part = lacking < balance ? lacking : balance
+      if (part <= 0n) continue
+      const occasion = { reference: `for channel ${channel}`, time: Date.now(), amount: createAmount(part) }
+      draft.mustPost(moveEvent(occasion, key, client))
+      lacking -= part
+    }
   }
 
   /**

@@ -440,6 +440,18 @@ describe('with a key that was replaced', () => {
     expect(await bank.reputation(toHex(key.publicKey))).toMatchObject({ reputation: 100 })
   })
 
+  it('a lost channel is paid from the money that is under it', async () => {
+    await open('alice', 0)
+    await openAccount(bank, net, 'vendor', 'shop')
+    const copy = store.snapshot()
+    await open('alice', 30)
+    await payShop()
+    await restart(copy)
+    await bank.openAccount((await rekey()).certificate)
+    await bank.deposit(toHex(alice.publicKey), createAmount(30n), 'for user alice')
+    expect([balance(shop), balance(alice), await faults()]).toEqual([6n, 24n, []])
+  })
+
   it('a deposit that is booked again for a replaced key pays for its lost tokens', async () => {
     await open('alice', 0)
     const copy = store.snapshot()
