@@ -351,7 +351,10 @@ export class Bank {
 
   /** Pays an auditor for consumed tokens, given the ledger's answers. Throws like `Redemptions.redeem`. */
   async redeem(...claim: Parameters<Redemptions['redeem']>): Promise<{ results: Redeemed[] } & SinceStart> {
-    return { ...(await this.#redemptions.redeem(...claim)), startedAt: this.#startedAt }
+    const redeemed = await this.#redemptions.redeem(...claim)
+    const [, , givenUp] = claim
+    if (givenUp) this.#refunded(redeemed.results.map(({ user }) => bytesOfHex(user)))
+    return { ...redeemed, startedAt: this.#startedAt }
   }
 
   /** When the bank started, in milliseconds since 1970. Its store may be an old copy of one that it had before. */

@@ -381,6 +381,18 @@ it('also from the refund for a publication that the ledger refuses after the rec
   expect([await faults(), balance(alice)]).toEqual([[], 6n])
 })
 
+it('also from what an auditor gives back after the recovery', async () => {
+  await open('alice', 10)
+  const { certificate } = await openAccount(bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))
+  const answer = decideBlock(net.ledger, alice, [payWith(net.ledger.network, alice, (await buy(alice, 10)).tokens)])
+  await restart(store)
+  await store.write([new BankStore(store).putDebt(toHex(alice.publicKey), 4n)], { sync: true })
+  const { results } = await bank.redeem([answer], certificate)
+  vi.spyOn(bank.home.members, 'isRevoked').mockReturnValue(true)
+  await bank.redeem([answer], certificate, { [results[0]!.record]: [0] })
+  expect([await faults(), balance(alice)]).toEqual([[], 6n])
+})
+
 it('also from escrow that comes back only after the recovery', async () => {
   await open('alice', 30)
   await openAccount(bank, net, 'vendor', 'shop')
