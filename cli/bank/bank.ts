@@ -141,7 +141,10 @@ export class Bank {
       voided: async (kind, numbers, refused, operations) => {
         if (kind === 'return') return this.#returns.forget(numbers, operations)
         const shares = numbers.flatMap(number => context.tokens.publication(number)!.shares)
-        await this.#issuing.refund(numbers, refused.refusal, operations)
+        // the next publications get these numbers, and nobody has asked to publish them
+        this.#publishUpTo = Math.min(this.#publishUpTo, numbers[0]! - 1)
+        const lowered = context.tokens.putPublishUpTo(this.#publishUpTo)
+        await this.#issuing.refund(numbers, refused.refusal, [...operations, lowered])
         this.#refunded(shares.map(({ holder }) => holder))
       },
     }

@@ -381,6 +381,17 @@ it('also from the refund for a publication that the ledger refuses after the rec
   expect([await faults(), balance(alice)]).toEqual([[], 6n])
 })
 
+it('and nothing is published unasked under the number of a refused publication', async () => {
+  await open('alice', 10)
+  await bank.issue({ holder: alice.publicKey, count: 1 })
+  net.ledger.passTo(bank.home.certificate.facts.notAfter + 1)
+  await expect(bank.publish()).rejects.toMatchObject({ code: 'certificate_dead' })
+  await bank.issue({ holder: alice.publicKey, count: 1 })
+  expect(await bank.publications()).toMatchObject([{ state: 'issued' }])
+  await restart(store, false)
+  expect(await bank.publications()).toMatchObject([{ state: 'issued' }])
+})
+
 it('also from what an auditor gives back after the recovery', async () => {
   await open('alice', 10)
   const { certificate } = await openAccount(bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))
