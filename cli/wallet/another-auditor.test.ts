@@ -95,6 +95,29 @@ it('as an old copy, gives no tokens of an open payment back that were spent ther
   expect([world.moneyOf(wallet), await verdictsAt(second, wallet)]).toEqual([0n, ['11', '11', '11']])
 })
 
+it.each([
+  ['waits at the first', false, { tokens: 2, unchecked: 1 }],
+  ['the first may have used before its end', true, { tokens: 0, unchecked: 0 }],
+])('after a restore, frees no token that %s', async (_, hasEnded, left) => {
+  const { wallet } = await setUp({ paymentMs: 1_500, driftMs: 1 })
+  const file = path.join(world.net.dir, 'alice.json')
+  await backUp(wallet, file, undefined)
+  expect((await wallet.pay(newspaper(1n))).entry.state).toBe('delivered')
+  const restore = async (lost: Wallet, from: string): Promise<Wallet> => {
+    await lost.close()
+    await fs.rm(lost.home.dir, { recursive: true })
+    await restoreWallet(from, lost.home.dir, world.net.dir, undefined)
+    return atSecond()
+  }
+  // a backup that names the second auditor still knows of the first
+  const between = await restore(wallet, file)
+  await backUp(between, `${file}.later`, undefined)
+  const restored = await restore(between, `${file}.later`)
+  if (hasEnded) await endFirstAuditor()
+  await eventually(async () => expect((await restored.recover()).problem).toBeUndefined(), 10_000)
+  expect(restored.balance()).toMatchObject(left)
+})
+
 it('after a restore, frees no tokens of a payment whose auditor has ended, but gives them back', async () => {
   const { first, kiosk, wallet } = await setUp({ paymentMs: 1_500 })
   const [file, bank] = [path.join(world.net.dir, 'alice.json'), world.urlOf('bank')]

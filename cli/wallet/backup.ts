@@ -9,6 +9,7 @@ import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { limits } from '../../proto/limits.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import { FieldReader } from '../shared/config.ts'
@@ -30,6 +31,8 @@ export interface Backup {
   readonly certificate: Certificate
   readonly seed: Uint8Array
   readonly settings: WalletSettings
+  /** Auditors besides that of the settings which have to be asked about the tokens. */
+  readonly formerAuditors: readonly string[]
   /** Also of tokens that are gone, as long as a bank could hand them out again (U7). */
   readonly groups: readonly KeptGroup[]
   readonly tokens: readonly OwnToken[]
@@ -49,6 +52,7 @@ export async function backupText({ home, book }: Wallet, passphrase?: string): P
   const nameOf = ({ bank, publication }: TokenGroup): string => `${bank}-${publication}`
   const stranded = await book.strandedPayments()
   const kept = await book.store.groups()
+  const [, ...formerAuditors] = book.auditorsToAsk
   const held = new Map(kept.map(({ group }) => [nameOf(group), [] as OwnToken[]]))
   for (const token of book.tokens.values()) held.get(nameOf(token.group))!.push(token)
   const groups = kept
@@ -62,6 +66,7 @@ export async function backupText({ home, book }: Wallet, passphrase?: string): P
     certificate: certificateToText(home.certificate),
     seed: toHex(home.seed),
     settings: { ...home.own },
+    ...(formerAuditors.length > 0 && { formerAuditors }),
     publications: groups.map(({ group, proof, ranges, tokens }) => ({
       group: groupToJson(group),
       proof,
@@ -151,6 +156,7 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
       bank: settings.text('bank'),
       auditor: settings.text('auditor'),
     },
+    formerAuditors: fields.has('formerAuditors') ? fields.array('formerAuditors', limits.members).map(String) : [],
     groups,
     tokens,
     entries: fields.array('entries', Number.MAX_SAFE_INTEGER).map(entry => entryFromJson(entry, network, 'bad_input')),
@@ -169,13 +175,13 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
  * nothing.
  */
 export async function fillStore(store: WalletStore, backup: Backup, now: number): Promise<void> {
-  const { groups, tokens, entries, createdAt } = backup
+  const { groups, tokens, entries, createdAt, settings, formerAuditors } = backup
   const operations: WriteOp[] = [
     ...groups.map(group => store.putGroup(group)),
     ...tokens.map(token => store.putChange({ name: tokenName(token), token, state: token.state })),
     ...entries.flatMap(entry => store.putEntry(entry)),
     store.putTotals({ ...noTotals, received: tokens.length }),
-    store.putRestoration({ restoredAt: now, backedUpAt: createdAt }),
+    store.putRestoration({ restoredAt: now, backedUpAt: createdAt, auditors: [settings.auditor, ...formerAuditors] }),
   ]
   await store.write(operations)
 }

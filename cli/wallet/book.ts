@@ -92,13 +92,19 @@ export class WalletBook {
     return this.#restoration
   }
 
+  /** Returns the present auditor, and former ones in whose queues tokens may wait that are not checked yet. */
+  get auditorsToAsk(): string[] {
+    const isInDoubt = this.#open.size > 0 || [...this.#tokens.values()].some(({ state }) => state.kind === 'unchecked')
+    return [...new Set([this.#home.own.auditor, ...((isInDoubt && this.#restoration?.auditors) || [])])]
+  }
+
   /** Treats the store as restored at a time, in milliseconds since 1970. Returns how many tokens became unchecked. */
   async doubt(restoredAt: number): Promise<number> {
     let backedUpAt = 0
     for await (const { time } of this.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
     // of every bank, since the wallet may go back to a former one
     const free = [...this.#tokens.values()].filter(({ state }) => state.kind === 'free')
-    this.#restoration = { restoredAt, backedUpAt }
+    this.#restoration = { restoredAt, backedUpAt, auditors: this.auditorsToAsk }
     await this.apply({ type: 'doubt', tokens: free }, [this.store.putRestoration(this.#restoration)])
     return free.length
   }

@@ -77,8 +77,9 @@ export async function statesAt(
   parties: Counterparties,
   home: WalletHome,
   tokens: readonly LooseToken[],
+  auditor = home.own.auditor,
 ): Promise<Known[]> {
-  const { members, own } = home
+  const { members } = home
   const states: Known[] = []
   for (const part of partsOf(tokens, askedMax)) {
     const serials = part.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
@@ -86,7 +87,7 @@ export async function statesAt(
     const reply: { states?: Record<string, unknown> } =
       party === 'bank'
         ? await parties.bank(issuerOf(home, part), ...request)
-        : await parties.auditor(own.auditor, ...request)
+        : await parties.auditor(auditor, ...request)
     for (const serial of serials) {
       const state = knownStates.find(known => known === reply.states?.[serial])
       if (!state) throw new MupibError('malformed', `no state of token ${serial} in the answer`)
@@ -120,14 +121,19 @@ export async function checkRestored(
       hint: 'mupib user recover after that; until then these tokens pay for nothing',
       unchecked: unchecked.length,
     })
-  const [atAuditor, atBank, payments] = await Promise.all([
-    statesAt('auditor', parties, home, unchecked),
+  const auditors = book.auditorsToAsk
+  const serving = auditors.filter(name => !home.members.hasEnded('auditor', name))
+  const [atAuditors, atBank, payments] = await Promise.all([
+    Promise.all(serving.map(name => statesAt('auditor', parties, home, unchecked, name))),
     statesAt('bank', parties, home, unchecked),
     book.strandedPayments(),
   ])
   // the store was found to be old once more, so these answers may be from before the original's last payments
   if (book.restoration!.restoredAt !== restoredAt) return checkRestored(parties, home, book, book.restoration!)
-  const stranded = new Set(payments.flatMap(({ payment }) => payment.tokens.map(tokenName)))
+  const atAuditor = unchecked.map((_, at) => atAuditors.find(states => states[at] !== 'unknown')?.[at] ?? 'unknown')
+  // one that has ended may have used any of them, and not have been paid
+  const doubted = serving.length < auditors.length ? unchecked : payments.flatMap(({ payment }) => payment.tokens)
+  const stranded = new Set(doubted.map(tokenName))
   // An auditor's word alone ends no token. If it is true, the bank will say the same once it has paid.
   const used = unchecked.filter((token, at) => atBank[at] === 'consumed' && book.isUnchanged(token))
   const unused = unchecked.filter(
@@ -136,7 +142,7 @@ export async function checkRestored(
   const free = unused.filter(token => !stranded.has(tokenName(token)))
   if (free.length + used.length > 0) await book.apply({ type: 'check', free, used })
   if (atAuditor.some((state, at) => state === 'unsure' && atBank[at] === 'unknown'))
-    throw new MupibError('too_early', `${home.own.auditor} may still hear of payments that its store lacks`, {
+    throw new MupibError('too_early', `${serving.join(' or ')} may still hear of payments that its store lacks`, {
       hint: `mupib user recover again in ${Math.ceil(paymentMs / 1_000)} s, or when the auditor's bank is back`,
     })
   return unused.filter(token => stranded.has(tokenName(token)))

@@ -15,6 +15,8 @@ import { noTotals, type OwnToken, type TokenChange, type TokenState, type Totals
 export interface Restoration {
   readonly restoredAt: number
   readonly backedUpAt: number
+  /** Those through which the original wallet may have paid. Earlier versions did not keep them. */
+  readonly auditors?: readonly string[]
 }
 
 /** What the wallet's tokens of one publication share. It stays when they are gone. */
