@@ -91,7 +91,11 @@ it('as an old copy, gives no tokens of an open payment back that were spent ther
   expect((await original.pay(newspaper(3n))).entry.state).toBe('delivered')
   await original.close()
   restoreCopy(wallet.home.store)
-  await (await atSecond()).recover(false)
+  const [copy, url] = [await atSecond(), world.urlOf('auditor-2')]
+  world.address('auditor-2', nowhere)
+  expect((await copy.recover(false)).outcomes).toMatchObject([{ entry: { state: 'open' } }])
+  world.address('auditor-2', url)
+  await copy.recover(false)
   expect([world.moneyOf(wallet), await verdictsAt(second, wallet)]).toEqual([0n, ['11', '11', '11']])
 })
 

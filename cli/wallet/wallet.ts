@@ -201,7 +201,11 @@ export class Wallet {
     if (this.home.members.hasEnded('auditor', entry.payment.auditor))
       return this.#once(asked.entry, async () => {
         // this may sign a return; if the store turns out to be old, the tokens become unchecked instead
-        await this.#checkStore().catch(() => {})
+        const before = this.restoration?.restoredAt
+        await this.#checkStore().catch((error: unknown) => {
+          const isAsked = !this.home.members.hasEnded('auditor', this.home.own.auditor)
+          if (isAsked && this.restoration?.restoredAt === before) throw error
+        })
         return endPayment(this.home, this.#parties, this.book, asked.entry)
       })
     const ruled = await this.#once(asked.entry, () => this.#payments.inquire(asked.entry))
