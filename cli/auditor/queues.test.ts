@@ -5,8 +5,10 @@ import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { decodeRecord } from '../../proto/records.ts'
+import { signStatement } from '../../proto/statements.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
+import { openAccount } from '../testing/bank.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
 
@@ -98,24 +100,70 @@ it('a payment that an old copy holds stays approved if the bank has paid for it 
   expect(settlements.find(({ payload }) => payload === held.digest)).toMatchObject({ worth: '5', state: 'paid' })
 })
 
-it('a lost block is taken up that is decided while the one before awaits its answer', async () => {
+it('but not if somebody else was paid for it', async () => {
+  await closeBlock()
+  const { digest: payload } = await world.buy(first, user, user.tokens.slice(6, 11))
+  const accomplice = await openAccount(world.bank, world.net, 'vendor', 'accomplice')
+  const { network, fingerprint: signer, key, certificate } = first.home
+  const order = { network, signer, payload, time: Date.now(), bank: 'bank', payee: accomplice.key.publicKey }
+  await world.bank.transfer([signStatement({ kind: 'transfer', ...order, amount: 1n }, key)], certificate)
+  const auditor = await recoverWith(store)
+  expect(await auditor.authorization(payload)).toBeUndefined()
+})
+
+/**
+ * Recovers a copy whose open block is decided. The ledger decides the lost store's next block before the auditor has the
+ * answer to its own. Returns the auditor, and a call that lets this answer through.
+ */
+async function overtakenCopy(copy: Database): Promise<{ auditor: Auditor; answer(): void }> {
   const { ledger, validators } = world.net
-  const digest = await closeBlock()
-  const copy = store.snapshot()
-  ledger.release()
-  await lastAnswer(first, digest)
-  await closeBlock(6)
   const answers: (() => void)[] = []
   for (const validator of validators)
     validator.script = (frame, reply) => {
-      if (frame.type !== 'submit') return false
-      answers.push(() => reply({ type: 'answer', answer: ledger.answers.get(decodeRecord(frame.record).digest)! }))
+      const { digest, record } = frame.type === 'submit' ? decodeRecord(frame.record) : {}
+      if (record?.kind !== 'tokenBlock' || record.number > 1) return false
+      answers.push(() => reply({ type: 'answer', answer: ledger.answers.get(digest!)! }))
       return true
     }
   const auditor = await recoverWith(copy)
   const looked = vi.spyOn(auditor.context.store, 'lostBlocks')
   ledger.release()
   await until(() => looked.mock.settledResults.some(({ type }) => type === 'fulfilled'))
-  for (const answer of answers) answer()
+  return {
+    auditor,
+    answer() {
+      for (const send of answers) send()
+    },
+  }
+}
+
+it('a lost block is taken up that is decided while the one before awaits its answer', async () => {
+  const digest = await closeBlock()
+  const copy = store.snapshot()
+  world.net.ledger.release()
+  await lastAnswer(first, digest)
+  await closeBlock(6)
+  const { auditor, answer } = await overtakenCopy(copy)
+  answer()
   await until(() => auditor.queues.state(user.key)?.last.number === 2)
+})
+
+it('a lost block is booked once if the copy closes the very same', async () => {
+  const { ledger } = world.net
+  ledger.isHolding = true
+  await world.buy(first, user, user.tokens.slice(0, 1))
+  void first.queues.flush()
+  await until(() => ledger.waitingRecords === 1)
+  await world.buy(first, user, user.tokens.slice(1, 2))
+  const copy = store.snapshot()
+  ledger.release()
+  ledger.isHolding = true
+  await until(() => ledger.waitingRecords === 1)
+  const { auditor, answer } = await overtakenCopy(copy)
+  const booked = vi.spyOn(auditor.context.money, 'putOpenRedemption')
+  const flushed = auditor.queues.flush()
+  answer()
+  await flushed
+  await until(async () => (await auditor.context.store.lostBlocks()).length === 0)
+  expect(booked.mock.calls.map(([, { number }]) => number)).toEqual([1, 2])
 })

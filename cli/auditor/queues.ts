@@ -118,10 +118,14 @@ export class Queues {
 
   async #takeUp(name: string): Promise<void> {
     const { store } = this.#context
-    const lost = (await store.lostBlocks()).filter(({ user }) => user === name)
+    const noted = (await store.lostBlocks()).filter(({ user }) => user === name)
     const before = this.#users.get(name) ?? this.#overtaken.get(name)
+    // an old copy closes the same block as its lost store if it has the same payments
+    const own = noted.filter(({ number }) => number <= (before?.state.last.number ?? 0))
+    if (own.length > 0) void this.#context.write([{ operations: own.map(block => store.dropLostBlock(block)) }])
+    const lost = noted.slice(own.length)
     if (lost.length === 0) return
-    // the open block is either refused, or the one that the lost block follows
+    // the open block may be refused, or be the lost one, or one that this follows
     if (before?.state.block && !this.#overtaken.has(name)) return void this.#deferred.add(name)
     this.#setAside(name)
     await this.#context.written()

@@ -2,6 +2,7 @@
 // have; the tills bring back the rest (lost-payments.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { LedgerClient } from '../../node/client/types.ts'
+import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { TokenBlock } from '../../proto/records.ts'
@@ -114,6 +115,8 @@ export async function recoverBlock(
 ): Promise<Change> {
   const { store, home } = context
   const { user, number, digest } = lost
+  // this store has closed the same block, and stopped before it noticed
+  if (store.blockAnswer(user, number)) return { operations: [store.dropLostBlock(lost)] }
   const { signed, decided } = await lostRecord<TokenBlock>(client, digest, `block ${number} of user ${user}`)
   const { record } = signed
   const { answer, transactions, height, verdict, time } = decided
@@ -260,7 +263,9 @@ async function forgetWaiting({ store }: Context, parts: RecoveryParts, paid: Pai
     for (const { sequence, digest, payment } of await store.openPayments(user)) {
       if (inBlock.includes(sequence) || isDecided(store, digest)) continue
       const transfer = paid.get(digest)
-      if (transfer) changes.push(...takeUpTransfer(parts, transfer, payment))
+      // a thief of the key can have anybody paid
+      if (transfer && bytesEqual(transfer.statement.payee, payment.vendor))
+        changes.push(...takeUpTransfer(parts, transfer, payment))
       else
         changes.push({ operations: [store.dropOpenPayment(user, sequence), store.payments.dropAuthorization(digest)] })
     }
