@@ -122,6 +122,19 @@ it.each([
   expect(restored.balance()).toMatchObject(left)
 })
 
+it('forgets the first auditor once all its tokens are checked, whatever is open since', async () => {
+  const { kiosk, wallet } = await setUp({ paymentMs: 1_500, driftMs: 1 })
+  await wallet.book.doubt(1)
+  await wallet.close()
+  const moved = await atSecond()
+  expect(moved.book.auditorsToAsk).toEqual(['auditor-2', 'auditor'])
+  // new auditors are unsure at first
+  await eventually(() => moved.checkRestored(), 10_000)
+  vi.spyOn(kiosk.till, 'take').mockRejectedValueOnce(new Error('out of order'))
+  expect((await moved.pay({ ...newspaper(1n), deadlineMs: 300 })).entry.state).toBe('open')
+  expect(moved.book.auditorsToAsk).toEqual(['auditor-2'])
+})
+
 it('after a restore, frees no tokens of a payment whose auditor has ended, but gives them back', async () => {
   const { first, kiosk, wallet } = await setUp({ paymentMs: 1_500 })
   const [file, bank] = [path.join(world.net.dir, 'alice.json'), world.urlOf('bank')]

@@ -94,7 +94,9 @@ export class WalletBook {
 
   /** Returns the present auditor, and former ones in whose queues tokens may wait that are not checked yet. */
   get auditorsToAsk(): string[] {
-    const isInDoubt = this.#open.size > 0 || [...this.#tokens.values()].some(({ state }) => state.kind === 'unchecked')
+    const isInDoubt =
+      this.openEntries.some(({ time }) => this.surenessOf(time) === 'unchecked') ||
+      [...this.#tokens.values()].some(({ state }) => state.kind === 'unchecked')
     return [...new Set([this.#home.own.auditor, ...((isInDoubt && this.#restoration?.auditors) || [])])]
   }
 

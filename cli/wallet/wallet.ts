@@ -44,6 +44,13 @@ export interface Outcome<T extends Entry = Entry> {
   readonly isRefused?: boolean
 }
 
+/** Returns the error for a check of the store that the auditor has not answered. */
+function unconfirmed(cause: unknown, hint: string): MupibError {
+  const { code, message } = toMupibError(cause)
+  const what = `the auditor does not confirm that this wallet is no old copy: ${message}`
+  return new MupibError(passingCodes.includes(code) ? code : 'refused', what, { hint, cause })
+}
+
 export class Wallet {
   readonly home: WalletHome
   readonly book: WalletBook
@@ -204,7 +211,8 @@ export class Wallet {
         const before = this.restoration?.restoredAt
         await this.#checkStore().catch((error: unknown) => {
           const isAsked = !this.home.members.hasEnded('auditor', this.home.own.auditor)
-          if (isAsked && this.restoration?.restoredAt === before) throw error
+          if (!isAsked || this.restoration?.restoredAt !== before) return
+          throw unconfirmed(error, 'try again later, or name another auditor in config.json')
         })
         return endPayment(this.home, this.#parties, this.book, asked.entry)
       })
@@ -225,12 +233,7 @@ export class Wallet {
       // only the wallet's own finding counts
       if (this.restoration?.restoredAt !== before) throw error
       if (isAnyway) return
-      const { code, message } = toMupibError(error)
-      const own = passingCodes.includes(code) ? code : 'refused'
-      throw new MupibError(own, `the auditor does not confirm that this wallet is no old copy: ${message}`, {
-        hint: 'if you are sure, add --anyway; tokens that you did spend count as spent twice',
-        cause: error,
-      })
+      throw unconfirmed(error, 'if you are sure, add --anyway; tokens that you did spend count as spent twice')
     })
     const unchecked = this.book.tokensIn('unchecked').length
     // whoever empties a wallet before its key is revoked must not take this for done
