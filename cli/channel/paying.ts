@@ -65,7 +65,7 @@ const agreementMs = 15_000
 
 /**
  * Pays as the options say, until the channel is exhausted or the signal aborts. Throws `not_found`, `undecided`,
- * `unreachable`, `certificate_dead`.
+ * `unreachable`, `certificate_dead`, `refused`.
  */
 export async function payIn(
   channels: WalletChannels,
@@ -79,7 +79,10 @@ export async function payIn(
   const { ahead, out } = options
   // aborts if the channel is settled or expires, its vendor is revoked, or what is delivered cannot be written
   const over = new AbortController()
-  const { made } = await channels.shown(channel)
+  const { made, state } = await channels.shown(channel)
+  // an old copy does not know that it has closed, and a later payment would convict it
+  if (state !== 'open' && !channels.store.progress(channel)?.claim)
+    throw new MupibError('refused', `the channel is ${state}`, { hint: 'mupib channel show' })
   const earlier = { made, kept: channels.store.progress(channel)?.count ?? 0 }
   const file = out === undefined ? undefined : await openUnits(out, chunkBytes, earlier, error => over.abort(error))
   let onUnit = (): void => {}
