@@ -13,17 +13,19 @@ import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { certificateToPem } from '../../proto/certificates.ts'
 import { signClose } from '../../proto/channel/claims.ts'
 import { signPayment } from '../../proto/channel/payment.ts'
 import { type ChannelTerms, channelDigest, signChannel } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { randomSeed } from '../../proto/keys.ts'
+import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { createProgram } from '../main.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { writeKeyFile } from '../shared/files.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberNews } from '../shared/member-news.ts'
@@ -441,6 +443,31 @@ describe('a channel of a wallet', () => {
     await pair.pay(2)
     const renewed = await pair.world.withNewKey(pair.till)
     await expect(renewed.channels!.end(channel)).rejects.toMatchObject({ code: 'bad_key' })
+  })
+
+  it('is not paid in by an old copy that has heard of its close, whatever the vendor says', async () => {
+    const deaf = vi.spyOn(ChannelLedger.prototype, 'news').mockRejectedValue(new MupibError('timeout', 'later'))
+    onTestFinished(() => deaf.mockRestore())
+    const pair = await Pair.start({ channels: { ...channelTerms, windowMs: 60_000 } })
+    const channel = await pair.open()
+    await pair.pay(2)
+    const client = signClose(channel, 'client', 2, openWalletHome(pair.dir).key)
+    await pair.world.bank.channels.close(channel, { form: 'client', index: 2, client })
+    expect(await showChannels(pair.whose)).toMatchObject([{ state: 'closing' }])
+    await expect(pair.pay(1)).rejects.toThrow('the channel is closing')
+  })
+
+  it('is shown as settled after its client has got another key', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    await pair.pay(2)
+    await pair.till.channels!.end(channel)
+    await until(() => pair.world.bank.channels.show(channel).status!.state === 'settled')
+    const [seed, former] = [randomSeed(), toHex(openWalletHome(pair.dir).key.publicKey)]
+    const { certificate } = await identify(pair.world.net, 'user', 'alice', signingKeyFromSeed(seed), [former])
+    writeKeyFile(path.join(pair.dir, 'key.json'), seed)
+    fs.writeFileSync(path.join(pair.dir, 'certificate.pem'), certificateToPem(certificate))
+    expect(await showChannels(pair.whose)).toMatchObject([{ state: 'settled' }])
   })
 
   it('is not drafted with an address that could not be read again', async () => {

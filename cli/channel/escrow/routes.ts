@@ -1,7 +1,7 @@
 // HTTP routes for channels that banks and auditors share: parties look at their channels, wait for news, and have
 // claims submitted.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { bytesEqual, fromHex, toHex } from '../../../proto/bytes.ts'
+import { fromHex, toHex } from '../../../proto/bytes.ts'
 import { decodeClaim } from '../../../proto/channel/claims.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Digest } from '../../../proto/hash.ts'
@@ -40,8 +40,9 @@ export function addChannelBookRoutes(
     { config: { access }, schema: channel },
     request => {
       const shown = book.show(request.params.channel)
-      const { role, facts } = callerOf(request)
-      const isParty = [shown.terms.client, shown.terms.vendor].some(key => bytesEqual(key, facts.publicKey))
+      const { role, facts, replacedKeys } = callerOf(request)
+      const own = [toHex(facts.publicKey), ...replacedKeys]
+      const isParty = [shown.terms.client, shown.terms.vendor].some(key => own.includes(toHex(key)))
       // who pays whom concerns only the parties; auditors submit claims and see what they submitted
       if ((role === 'user' || role === 'vendor') && !isParty)
         throw new MupibError('not_found', `no channel ${request.params.channel} of yours`)
