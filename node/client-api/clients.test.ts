@@ -35,6 +35,25 @@ function sessionWith(ports: object) {
   }
 }
 
+it('names no head of a sequence whose record it would deny, because that is still being written', async () => {
+  const ledger = await TestLedger.open(await testGenesis())
+  const signed = ledger.publication(1)
+  const { record, digest } = signed
+  const ask = sessionWith({ executor: ledger.executor, chain: ledger.home.chain })
+  const head = () => ask(1, { type: 'querySequence', kind: 'publication', signer: record.signer, user: undefined })
+  expect(await head()).toMatchObject([{ number: 0 }])
+  await ledger.extend([signed])
+  const disk = withResolvers<void>()
+  const { database } = ledger.home
+  const write = database.write.bind(database)
+  vi.spyOn(database, 'write').mockImplementationOnce((...batch) => disk.promise.then(() => write(...batch)))
+  const stored = ledger.finalize()
+  expect(await head()).toMatchObject([{ code: 'rate_limited' }])
+  disk.resolve()
+  await stored
+  expect(await head()).toMatchObject([{ number: 1, digest }])
+})
+
 it.each([
   [new MupibError('store_corrupt', 'in /secret'), { code: 'stopped', message: 'this validator has to stop' }],
   [new TypeError('in /secret'), { code: 'bug', message: 'a bug' }],

@@ -166,7 +166,11 @@ export class Clients {
           throw new MupibError('unknown_signer', 'no member that signs this kind has this certificate', {
             field: 'signer',
           })
-        this.#send(client, id, { type: 'sequenceHead', ...headOf(state, sequence) })
+        const head = headOf(state, sequence)
+        // the state moves on before the write, and whoever asked for this record now would be told that there is none
+        if (head.number > 0 && !this.#ports.chain.isDecided(head.digest))
+          throw new MupibError('rate_limited', 'the last record of this sequence is being written')
+        this.#send(client, id, { type: 'sequenceHead', ...head })
         return
       }
       case 'follow':
