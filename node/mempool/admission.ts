@@ -276,7 +276,8 @@ export class Admission {
       if (!isProposedOnly && mempool.add(signed, sequence.name) === 'added') this.#admit(signed)
       else mempool.add(signed, sequence.name, true)
     }
-    this.giveUpSpent()
+    // giving up cuts off what follows, which another key of the member may have signed
+    if (this.giveUpSpent()) this.tellAllReady()
   }
 
   /**

@@ -118,6 +118,22 @@ it('has no work left of a record that came again while it became final, among mo
   expect([...replica.core.pending]).toEqual([])
 })
 
+it('has work of a member’s new key after a start at which its old key has spent the budget', async () => {
+  const genesis = await testGenesis(4, [], {}, { clientBytesPerDay: 20_000 })
+  const ledger = await TestLedger.open(genesis)
+  const [signer, key] = [digestOfName('carol'), keyOf('carol')]
+  const certificate = { fingerprint: signer, publicKey: key.publicKey, notBefore: 0, notAfter: 2 ** 48 }
+  const { name, tokenValue } = genesis.members.find(({ role }) => role === 'bank')!
+  const place = { network: ledger.home.network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest }
+  const admission = { kind: 'membership', action: 'admit', role: 'bank', name, tokenValue, certificate } as const
+  await ledger.extend([signRecord<Membership>({ ...place, ...admission }, keyOf('authority'))])
+  await ledger.extend([ledger.publication(3_000)])
+  const next = signRecord({ ...(ledger.publication(1).record as Publication), signer }, key)
+  await ledger.hold([ledger.publication(2, { number: 1, previous: zeroDigest }), next])
+  await ledger.finalize()
+  expect((await start(await ledger.restart())).mempool.isReady(next.digest)).toBe(true)
+})
+
 describe('a replica that is behind', () => {
   /** Returns the chain that the others have, and ways to tell v0 of it. */
   async function behind(clientBytesPerDay?: number) {
