@@ -1,5 +1,6 @@
 // Two auditors and a bank that serves, with scripted validators, and vendors and users with certificates, accounts
 // and tokens, for tests.
+import { setTimeout as pause } from 'node:timers/promises'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -74,6 +75,8 @@ export class AuditorWorld extends BankWorld {
   async auditorAt(home: AuditorHome, database?: Database, recover = false): Promise<Auditor> {
     const auditor = await Auditor.open({ home, recover, ...(database ? { database } : {}) })
     auditor.failed.catch(() => {})
+    // A recovery can end in the very millisecond up to which it takes payments for a lost store's, or in the one before.
+    if (Date.now() <= auditor.context.store.recoveredAt()) await pause(3)
     return auditor
   }
 
