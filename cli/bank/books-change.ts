@@ -28,6 +28,20 @@ export class BooksChange {
     return this.journal.balanceOf(account) ?? 0n
   }
 
+  /** Returns how much each of these accounts can give of an amount, the first ones first. Together it may be less. */
+  partsFrom(accounts: readonly AccountId[], amount: bigint): [account: AccountId, part: Amount][] {
+    const parts: [AccountId, Amount][] = []
+    let left = amount
+    for (const account of accounts) {
+      const balance: bigint = this.balanceOf(account)
+      const part = left < balance ? left : balance
+      if (part <= 0n) continue
+      parts.push([account, createAmount(part)])
+      left -= part
+    }
+    return parts
+  }
+
   post(event: BookedEvent): Posted {
     return this.journal.post(event)
   }

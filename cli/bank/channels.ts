@@ -249,16 +249,11 @@ export class Channels implements ChannelOwner {
   /** Moves what a client's newest key lacks for a channel from its former keys, if they have that much. */
   #gather(draft: BooksDraft, channel: Digest, client: AccountId, amount: bigint): void {
     const former = this.#context.accounts.keysOf(client).slice(1)
-    let lacking = amount - draft.balanceOf(client)
-    if (former.reduce((sum, key) => sum + draft.balanceOf(key), 0n) < lacking) return
-    for (const key of former) {
-      const balance: bigint = draft.balanceOf(key)
-      const part = lacking < balance ? lacking : balance
-      if (part <= 0n) continue
-      const occasion = { reference: `for channel ${channel}`, time: Date.now(), amount: createAmount(part) }
-      draft.mustPost(moveEvent(occasion, key, client))
-      lacking -= part
-    }
+    const lacking = amount - draft.balanceOf(client)
+    const parts = draft.partsFrom(former, lacking)
+    if (parts.reduce((sum, [, part]) => sum + part, 0n) < lacking) return
+    for (const [key, part] of parts)
+      draft.mustPost(moveEvent({ reference: `for channel ${channel}`, time: Date.now(), amount: part }, key, client))
   }
 
   /**

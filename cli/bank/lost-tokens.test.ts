@@ -71,6 +71,16 @@ async function payShop(): Promise<void> {
   await bank.channels.close(channel.channel, channel.byVendor(2))
 }
 
+/** The same, with money that comes in after a copy of the store was made. Returns that copy. */
+async function payShopAfterCopy(): Promise<MemoryDatabase> {
+  await open('alice', 0)
+  await openAccount(bank, net, 'vendor', 'shop')
+  const copy = store.snapshot()
+  await open('alice', 30)
+  await payShop()
+  return copy
+}
+
 it('also for a channel between two keys of one user, which only a thief of the bank’s key would sign', async () => {
   await open('alice', 30)
   const next = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
@@ -165,11 +175,7 @@ it('wherever the recovery is cut off', async () => {
 })
 
 it('but not for what a channel gave back, which may have bought tokens since', async () => {
-  await open('alice', 0)
-  await openAccount(bank, net, 'vendor', 'shop')
-  const copy = store.snapshot()
-  await open('alice', 30)
-  await payShop()
+  const copy = await payShopAfterCopy()
   await buy(alice, 24)
   await restart(copy)
   await open('alice', 30)
@@ -464,11 +470,7 @@ describe('with a key that was replaced', () => {
   })
 
   it('a lost channel is paid from the money that is under it', async () => {
-    await open('alice', 0)
-    await openAccount(bank, net, 'vendor', 'shop')
-    const copy = store.snapshot()
-    await open('alice', 30)
-    await payShop()
+    const copy = await payShopAfterCopy()
     await restart(copy)
     await bank.openAccount((await rekey()).certificate)
     await bank.deposit(toHex(alice.publicKey), createAmount(30n), 'for user alice')

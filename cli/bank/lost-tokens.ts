@@ -90,11 +90,9 @@ export function collectDebt({ tokens, accounts }: Context, draft: BooksDraft, de
   const occasion = { reference: `after entry ${accounts.lastEntry()}, for ${debtor}`, time: Date.now() }
   if (debt < 0n) draft.mustPost(lostRefundEvent({ ...occasion, amount: createAmount(-debt) }, debtor))
   let left = debt > 0n ? debt : 0n
-  for (const key of accounts.keysOf(debtor).filter(each => accounts.account(each))) {
-    const balance = draft.balanceOf(key)
-    const paid = left < balance ? left : balance
-    if (paid > 0n) draft.mustPost(lostPriceEvent({ ...occasion, amount: createAmount(paid) }, key))
-    left -= paid
+  for (const [key, amount] of draft.partsFrom(accounts.keysOf(debtor), left)) {
+    draft.mustPost(lostPriceEvent({ ...occasion, amount }, key))
+    left -= amount
   }
   if (left !== debt) draft.add(tokens.putDebt(debtor, left))
 }
