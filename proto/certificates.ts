@@ -289,3 +289,9 @@ function derElement(der: Uint8Array, at: number, tag: number): { start: number; 
   if (der[at] !== tag || start + length > der.length) refuse('cut short')
   return { start, end: start + length }
 }
+
+/** Returns a certificate's key and those that it replaces, in hex. */
+export const certifiedKeys = ({ facts, replacedKeys }: Certificate): string[] => [
+  toHex(facts.publicKey),
+  ...replacedKeys,
+]

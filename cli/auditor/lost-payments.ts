@@ -2,7 +2,7 @@
 // then, it still holds. Otherwise the auditor gives the payment up, so that the holder can spend the tokens, but
 // never claims that the lost store had not approved it.
 import { toHex } from '../../proto/bytes.ts'
-import type { Certificate } from '../../proto/certificates.ts'
+import { type Certificate, certifiedKeys } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { storeLost } from '../../proto/statements.ts'
@@ -112,8 +112,7 @@ export class LostPayments {
     const facts = factsOf(payment, home.members)
     const worth = totalOf(facts.worth)
     const ordered = ownStatement(home, 'transfer', shown?.transfer, digest)
-    const transfer =
-      ordered && [payee, ...vendor.replacedKeys].includes(toHex(ordered.statement.payee)) ? ordered : undefined
+    const transfer = ordered && certifiedKeys(vendor).includes(toHex(ordered.statement.payee)) ? ordered : undefined
     const isKnown = authorizations.known(digest)?.statement.answer === 'approved'
     const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
     const changes = (): Change[] => [

@@ -4,8 +4,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { clientSettings } from '../../node/client/settings.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import { TurnOfEach } from '../../node/turn.ts'
-import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import type { Certificate } from '../../proto/certificates.ts'
+import { bytesOfHex } from '../../proto/bytes.ts'
+import { type Certificate, certifiedKeys } from '../../proto/certificates.ts'
 import { decodeHeader } from '../../proto/chain.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
@@ -347,7 +347,7 @@ export class Queues {
     const change = this.#parts.book.people.learn(certificate)
     if (!change) return
     void this.#context.write([change])
-    for (const key of [toHex(certificate.facts.publicKey), ...certificate.replacedKeys]) this.noteTrust(key)
+    for (const key of certifiedKeys(certificate)) this.noteTrust(key)
   }
 
   /**

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { makeFolder } from '../../node/storage/folders.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
-import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
+import { type Certificate, certificateToPem, certifiedKeys } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Role } from '../../proto/records.ts'
@@ -108,10 +108,10 @@ function register(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate)
  * at the same time: throws `conflict` if it has taken the key, and `already_running` if it has given the person another.
  */
 export function keepIssued(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate): void {
-  const { role, name, facts, replacedKeys } = certificate
+  const { role, name } = certificate
   const file = register(home, certificate)
   // each command looks after it has written, so at least one of two sees the other
-  const linked = [toHex(facts.publicKey), ...replacedKeys]
+  const linked = certifiedKeys(certificate)
   if (!personRoles.includes(role) || keysOf(issuedTo(home, role, name)).every(key => linked.includes(key))) return
   removeFile(file)
   throw new MupibError('already_running', `another command has just given ${name} a key`, {

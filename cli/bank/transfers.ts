@@ -1,6 +1,6 @@
 // Message 4 in figure 1 of the first paper: an auditor pays a vendor for a settled payment, once.
 import { toHex } from '../../proto/bytes.ts'
-import type { Certificate } from '../../proto/certificates.ts'
+import { type Certificate, certifiedKeys } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { createAmount } from '../../proto/money.ts'
@@ -33,7 +33,7 @@ function payerOf(
   if (network !== home.network) throw new MupibError('wrong_network', 'a transfer of another network', { field })
   if (bank !== home.name) throw new MupibError('bad_input', `a transfer for ${bank}, not ${home.name}`, { field })
   const { members } = home
-  const isPayee = [toHex(by.facts.publicKey), ...by.replacedKeys].includes(toHex(payee))
+  const isPayee = certifiedKeys(by).includes(toHex(payee))
   const name = by.role === 'auditor' ? by.name : isPayee ? members.ofCertificate(signer)?.name : undefined
   const certificates = (name !== undefined && members.find('auditor', name)?.certificates) || []
   // not the caller's own if the ledger lacks it: the auditor could not check the transfer when it recovers

@@ -2,6 +2,7 @@
 // claims submitted.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { fromHex, toHex } from '../../../proto/bytes.ts'
+import { certifiedKeys } from '../../../proto/certificates.ts'
 import { decodeClaim } from '../../../proto/channel/claims.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Digest } from '../../../proto/hash.ts'
@@ -40,8 +41,8 @@ export function addChannelBookRoutes(
     { config: { access }, schema: channel },
     request => {
       const shown = book.show(request.params.channel)
-      const { role, facts, replacedKeys } = callerOf(request)
-      const own = [toHex(facts.publicKey), ...replacedKeys]
+      const { role } = callerOf(request)
+      const own = certifiedKeys(callerOf(request))
       const isParty = [shown.terms.client, shown.terms.vendor].some(key => own.includes(toHex(key)))
       // who pays whom concerns only the parties; auditors submit claims and see what they submitted
       if ((role === 'user' || role === 'vendor') && !isParty)
