@@ -158,9 +158,9 @@ export async function recoverBlock(
       : [],
   )
   const unsigned = [...isSigned.keys()].filter(at => !isSigned[at])
-  const isOwed = (transaction: TransactionVerdict): boolean => isRevoked && isTakenFromHolder(parts, transaction)
-  const givenUp = counted.filter(isOwed)
-  const booked = { user, number, record: digest, height, transactions: counted.filter(one => !isOwed(one)), givenUp }
+  const givenUp = isRevoked ? counted.filter(transaction => isTakenFromHolder(parts, transaction)) : []
+  const others = counted.filter(transaction => !givenUp.includes(transaction))
+  const booked = { user, number, record: digest, height, transactions: others, givenUp }
   const changes = [...ruled, parts.settling.book(booked, { mayBeThiefs })]
   return {
     operations: [

@@ -38,7 +38,7 @@ import { Issuing, tokensOf } from './issuing.ts'
 import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
-import { type Redeemed, Redemptions } from './redemption.ts'
+import { type GivenUp, type Redeemed, type Redeemer, Redemptions } from './redemption.ts'
 import { type ReputationEvidence, Reputations } from './reputation.ts'
 import type { Reputation } from './reputation-store.ts'
 import { type Returned, Returns } from './returns.ts'
@@ -353,9 +353,12 @@ export class Bank {
   }
 
   /** Pays an auditor for consumed tokens, given the ledger's answers. Throws like `Redemptions.redeem`. */
-  async redeem(...claim: Parameters<Redemptions['redeem']>): Promise<{ results: Redeemed[] } & SinceStart> {
-    const redeemed = await this.#redemptions.redeem(...claim)
-    const [, , givenUp] = claim
+  async redeem(
+    answers: readonly Uint8Array[],
+    by: Redeemer,
+    givenUp?: GivenUp,
+  ): Promise<{ results: Redeemed[] } & SinceStart> {
+    const redeemed = await this.#redemptions.redeem(answers, by, givenUp)
     if (givenUp) this.#refunded(redeemed.results.map(({ user }) => bytesOfHex(user)))
     return { ...redeemed, startedAt: this.#startedAt }
   }

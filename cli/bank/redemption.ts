@@ -175,6 +175,7 @@ export class Redemptions {
 
   /** Returns what the holder has got, now or before. What lacks money or an account is left for the next request. */
   #repay(draft: BooksDraft, { auditor, record, user, givenUp }: Claim): bigint {
+    if (givenUp.length === 0) return 0n
     const holder = this.#context.accounts.heirOf(user)
     let repaid = 0n
     for (const { index, tokens } of givenUp) {
