@@ -24,7 +24,7 @@ import type { LooseToken } from '../../node/ledger/form.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import type { AnswerName, Receipt } from '../../proto/statements.ts'
+import { type AnswerName, isGivenUp, type Receipt } from '../../proto/statements.ts'
 
 export type TokenState =
   | { readonly kind: 'free' }
@@ -253,7 +253,7 @@ export type PaymentState = 'open' | 'delivered' | 'declined' | 'claim'
 export function paymentState({ answer, outcome }: Heard): PaymentState {
   if (outcome === 'delivered') return 'delivered'
   if (answer === 'approved') return 'claim'
-  return answer === 'declined' || answer === 'not_queued' ? 'declined' : 'open'
+  return answer && isGivenUp(answer) ? 'declined' : 'open'
 }
 
 /** Returns what that does to its tokens, if they were still pledged. */

@@ -79,8 +79,8 @@ export const shopBugs: readonly PlantedBug[] = [
     'a wallet spends tokens again because the vendor refused the payment',
     change(
       'cli/wallet/rules.ts',
-      "return answer === 'declined' || answer === 'not_queued' ?",
-      "return answer === 'declined' || answer === 'not_queued' || (outcome === 'refused' && BUG) ?",
+      'return answer && isGivenUp(answer) ?',
+      "return (answer && isGivenUp(answer)) || (outcome === 'refused' && BUG) ?",
     ),
     change(
       'cli/wallet/payments.ts',
