@@ -16,6 +16,7 @@ import { openAccount } from '../testing/bank.ts'
 import { restoreCopy, userKey } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
+import { Auditors } from '../vendor/auditors.ts'
 import { WalletBook } from './book.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
@@ -241,6 +242,36 @@ describe('a payment at the real auditor', () => {
     expect((await wallet.pay(newspaper('cafe', 3n))).entry.state).toBe('delivered')
     fs.copyFileSync(wallet.home.servicesFile, kiosk.till.home.servicesFile)
     await eventually(async () => expect(await kiosk.till.sales()).toMatchObject([{ state: 'refused' }]), 10_000)
+  })
+
+  it('gives its tokens back if only the wallet has its approval, and the auditor loses its store', async () => {
+    const world = await PartyWorld.start([], { driftMs: 1, idleMs: 100 })
+    worlds.push(world)
+    // without money, so that no transfer shows the approval
+    await world.auditor(20, 0)
+    await openAccount(world.bank, world.net, 'vendor', 'kiosk')
+    const kiosk = await world.till('kiosk')
+    const wallet = await world.wallet('alice', 5)
+    await wallet.withdraw(5)
+    const { present } = Auditors.prototype
+    const losing = vi.spyOn(Auditors.prototype, 'present').mockImplementation(async function (this: Auditors, sale) {
+      await present.call(this, sale)
+      throw new MupibError('timeout', 'the reply is lost')
+    })
+    onTestFinished(() => losing.mockRestore())
+    const { digest } = (await wallet.pay({ ...newspaper('kiosk', 5n), deadlineMs: 1_000 })).entry
+    await kiosk.stop()
+    losing.mockRestore()
+    // the second time, the auditor repeats its approval
+    for (const _ of [1, 2]) expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'claim' } }])
+    await world.restartAuditor(store => fs.rmSync(store, { recursive: true }), true)
+    const { till } = await world.till('kiosk')
+    await eventually(() => expect(till.sale(digest).reason).toBe('store_lost'), 10_000)
+    expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'declined' } }])
+    await wallet.close()
+    const again = await world.openWallet(wallet.home.dir)
+    expect(again.balance()).toMatchObject({ tokens: 5, open: 0, totals: { spent: 0 } })
+    expect((await again.pay(newspaper('kiosk', 5n))).entry.state).toBe('delivered')
   })
 })
 

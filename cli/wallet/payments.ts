@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../proto/errors.ts'
+import { storeLost } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
 import { checkReceipt, readAuthorization, statementFromJson } from '../shared/authorization.ts'
@@ -184,9 +185,27 @@ export class Payments {
   async inquire(entry: PaymentEntry): Promise<PaymentEntry> {
     const { digest, payment } = entry
     const { auditor } = payment
-    const inquiry = presentedToJson(payment)
-    const told = await this.#hear(entry, await this.#parties.auditor(auditor, 'POST', '/inquiries', inquiry))
+    const reply = await this.#parties.auditor<VendorReply>(auditor, 'POST', '/inquiries', presentedToJson(payment))
+    if (entry.state === 'claim') return this.#regain(entry, reply.authorization)
+    const told = await this.#hear(entry, reply)
     if (told.authorization?.statement.answer !== 'pending') return told
     return this.#hear(told, await this.#parties.auditor(auditor, 'GET', `/payments/${digest}?wait=1`))
+  }
+
+  /**
+   * Takes back the tokens of a claim if its auditor has lost the approval, and given the payment up (U4). Any other
+   * rejection would contradict the approval, which is then worth more as evidence.
+   */
+  async #regain(entry: PaymentEntry, said: unknown): Promise<PaymentEntry> {
+    const { digest, payment } = entry
+    const authorization = await this.#news.read(() => readAuthorization(said, this.#home, payment.auditor, digest))
+    const { answer, reason, time } = authorization.statement
+    if (answer !== 'declined' || reason !== storeLost) return entry
+    await this.#outlast(time)
+    // a backup leaves out publications that have expired
+    const tokens = payment.tokens.filter(({ group }) => this.#book.store.group(group.bank, group.publication))
+    const declined: PaymentEntry = { ...entry, authorization, state: 'declined' }
+    await this.#book.note(declined, { type: 'regain', to: digest, tokens, as: this.#book.surenessOf(entry.time) })
+    return declined
   }
 }

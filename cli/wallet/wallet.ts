@@ -200,12 +200,17 @@ export class Wallet {
 
   /**
    * Asks the vendor first, who has the item; if it is silent, the auditor; then the vendor again for the missing
-   * receipt.
+   * receipt. The auditor is also asked about a claim, because it may have lost its approval.
    */
   async #recoverPayment(entry: PaymentEntry): Promise<Outcome<PaymentEntry>> {
     const asked = await this.#once(entry, () => this.#payments.askVendor(entry, false))
+    const hasEnded = this.home.members.hasEnded('auditor', entry.payment.auditor)
+    if (asked.entry.state === 'claim' && !hasEnded) {
+      const ruled = await this.#once(asked.entry, () => this.#payments.inquire(asked.entry))
+      return ruled.entry.state === 'claim' ? { ...ruled, problem: asked.problem ?? ruled.problem } : ruled
+    }
     if (asked.entry.state !== 'open') return asked
-    if (this.home.members.hasEnded('auditor', entry.payment.auditor))
+    if (hasEnded)
       return this.#once(asked.entry, async () => {
         // this may sign a return; if the store turns out to be old, the tokens become unchecked instead
         const before = this.restoration?.restoredAt
