@@ -175,13 +175,13 @@ export class ChannelStore {
     return this.database.write([put(key, encodeRecordAnswer(answer)), ...ended], { sync: true })
   }
 
-  /** Returns the height up to which a relay has reported on channels. */
-  toldHeight(by: string): number {
-    return numberAt(this.database, actorKey(actorPrefixes.channelTold, Buffer.from(by))) ?? 0
+  /** Returns the height up to which a relay has reported on the channels of one of the party's keys. */
+  toldHeight(by: string, to: Uint8Array): number {
+    return numberAt(this.database, actorKey(actorPrefixes.channelTold, to, Buffer.from(by))) ?? 0
   }
 
-  putToldHeight(by: string, height: number): Promise<void> {
-    const key = actorKey(actorPrefixes.channelTold, Buffer.from(by))
+  putToldHeight(by: string, to: Uint8Array, height: number): Promise<void> {
+    const key = actorKey(actorPrefixes.channelTold, to, Buffer.from(by))
     // not synced: after a crash it is reported again, which changes nothing
     return this.database.write([putNumber(key, height)], { sync: false })
   }

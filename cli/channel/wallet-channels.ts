@@ -294,19 +294,27 @@ export class WalletChannels {
     return this.learn(await this.ledger.anyStatus(channel, this.terms(channel)))
   }
 
-  /** Waits until the ledger has settled a channel. Throws `stopped`, `unreachable`. */
+  /** Waits until the ledger has settled a channel, and has it settled if its bank was removed. Throws `stopped`, `unreachable`. */
   async settled(channel: Digest): Promise<ChannelStatus> {
-    const bank = this.ledger.bankOf(this.terms(channel))
+    const terms = this.terms(channel)
+    const bank = this.ledger.bankOf(terms)
     const backoff = createBackoff({ firstMs: 200, capMs: 5_000 })
     let height = 0
     for (;;) {
       const status = await this.ask(channel)
       if (status.state === 'settled') return status
+      if (Date.now() > status.windowEnd && this.ledger.hasEnded(bank)) {
+        // it is too early if outages have extended the window
+        const certified = await this.ledger.close(channel, terms, { form: 'settle' }).catch(() => undefined)
+        if (certified) return this.learn(certified)
+      }
       // older news are of other channels; the next may be in the same block
       height = Math.max(height, decodeHeader(this.store.certified(channel)!.answer.header).height - 1)
       // if the bank is away, an auditor is asked now and then
-      const told = await this.ledger.news(bank, height).catch(() => ({ height, isIdle: true }))
+      const told = await this.ledger.news(bank, height).catch(() => ({ height, statuses: [], isIdle: true }))
       height = told.height
+      // it may have been removed
+      if (told.statuses.length === 0) await this.#news.refresh()
       if (told.isIdle) await backoff.pause(this.#ending)
     }
   }

@@ -36,7 +36,7 @@ import { createServer } from '../shared/server.ts'
 import { Budget } from '../shared/shares.ts'
 import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import * as timers from '../shared/timers.ts'
-import { identify, openAccount, revoke } from '../testing/bank.ts'
+import { endMember, identify, openAccount, revoke } from '../testing/bank.ts'
 import { run, silentFor } from '../testing/in-process.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../testing/party-world.ts'
 import * as room from '../vendor/channel-offers.ts'
@@ -803,6 +803,39 @@ describe('a channel of a wallet', () => {
     const channel = await pair.open(100)
     pair.world.address('bank', 'http://127.0.0.1:1')
     expect(await closeChannel(pair.whose, channel, { alone: true, wait: true })).toMatchObject({ state: 'settled' })
+  })
+
+  it.each(['wallet', 'till'])('is settled by its %s through an auditor once its bank is removed', async party => {
+    const pair = await Pair.start()
+    await pair.world.auditor(100)
+    const channel = await pair.open(100)
+    await pair.till.stop()
+    await pair.world.bank.channels.stop()
+    await closeChannel(pair.whose, channel, { alone: true, wait: false })
+    endMember(pair.world.net, 'bank')
+    if (party === 'till') pair.till = await pair.world.openTill(pair.till.till.home.dir)
+    const ask = () =>
+      party === 'till'
+        ? pair.till.channels!.show(channel)
+        : closeChannel(pair.whose, channel, { alone: true, wait: true })
+    await eventually(async () => expect((await ask()).state).toBe('settled'), 10_000)
+  })
+
+  it('is known as settled by a vendor that goes back to the key that it was opened with', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    const { dir } = pair.till.till.home
+    const files = ['key.json', 'certificate.pem'].map(name => path.join(dir, name))
+    const former = files.map(file => fs.readFileSync(file))
+    pair.till = await pair.world.withNewKey(pair.till)
+    await closeChannel(pair.whose, channel, { alone: true, wait: true })
+    const heard = vi.spyOn(ChannelStore.prototype, 'putToldHeight')
+    await pair.open(1)
+    await eventually(() => expect(heard).toHaveResolved())
+    await pair.till.stop()
+    for (const [at, file] of files.entries()) fs.writeFileSync(file, former[at]!)
+    pair.till = await pair.world.openTill(dir)
+    await eventually(async () => expect((await pair.till.channels!.show(channel)).state).toBe('settled'))
   })
 
   it('is contested although its client has another that ends after the last date', async () => {

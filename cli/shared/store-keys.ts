@@ -93,7 +93,7 @@ export const actorPrefixes = {
   channelMisconduct: 0x83, // channel (32) → two payments that prove a client's misconduct
   channelRelease: 0x84, // channel (32) → the signature that opens all locks
   channelCertified: 0x85, // channel (32) → the ledger's newest answer about it
-  channelTold: 0x86, // name of a bank or auditor → height up to which it has reported on channels
+  channelTold: 0x86, // own key (32), name of a bank or auditor → height up to which it has reported on that key's channels
   channelClient: 0x87, // public key (32) → fingerprint of the certificate with which that client last offered a channel
   unsettledChannel: 0x88, // channel (32) → nothing; the ledger is not known to have settled it
   unsettledListed: 0x89, // nothing → nothing; the rows above are complete, which they are not in stores of earlier versions
