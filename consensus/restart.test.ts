@@ -292,6 +292,19 @@ describe('8e: a new link', () => {
   })
 })
 
+describe('a finalized block that the journal lacks', () => {
+  const fetched = (...journal: JournalEntry[]) =>
+    only(new Lone({ restored: { journal: [seen('finalize', one), ...journal] } }).log, 'fetchBlock')
+
+  test('is left to the catch-up by a node that is behind', () => {
+    expect(fetched()).toEqual([])
+  })
+
+  test('is fetched by a node that has voted for a later one, because nobody may have the whole chain', () => {
+    expect(fetched({ type: 'block', block: two }, seen('finalize', two))).toMatchObject([{ digest: one.digest }])
+  })
+})
+
 describe('8f: the journal', () => {
   test('keeps what is above the final view, the votes of that view, and what every start needs', () => {
     const keep = journalKeep(two)

@@ -29,8 +29,7 @@ export function needBlock(turn: Turn, digest: Digest): void {
   while (next !== core.final.block.digest) {
     const node = core.blocks.get(next)
     if (!node) {
-      // A finalized block arrives with the catch-up (rule 7b).
-      if (core.fetching.has(next) || core.certified.get(next)?.kind === 'finalize') return
+      if (core.fetching.has(next) || comesWithCatchUp(core, next)) return
       core.fetching.add(next)
       turn.effects.push({ type: 'fetchBlock', digest: next })
       return
@@ -40,6 +39,16 @@ export function needBlock(turn: Turn, digest: Digest): void {
     if (node.block.header.height <= core.final.block.header.height + 1) return
     next = node.block.header.parent
   }
+}
+
+/**
+ * A finalized block arrives with the catch-up (rule 7b), unless this node has voted for a later one. Then it was fetched,
+ * and a restart has lost it. The others may have gaps of the same kind, so that nobody could serve the whole chain.
+ */
+function comesWithCatchUp(core: Core, digest: Digest): boolean {
+  const certificate = core.certified.get(digest)
+  if (certificate?.kind !== 'finalize') return false
+  return ![...core.blocks.values()].some(({ journaled, block }) => journaled && block.header.view > certificate.view)
 }
 
 /** Returns the block and its ancestors above the tip, parents first; `complete` if they reach the tip. */
