@@ -83,7 +83,7 @@ export interface ExecutorOptions {
   /** The last final block. The store's state is checked against its state root. */
   readonly tip: StoredBlock
   /** Called if a block cannot run because records are missing. Fetch them; `recordArrived` then continues. */
-  readonly missing: (block: Block, records: readonly Digest[]) => void
+  readonly missing: (block: Block) => void
 }
 
 /** A block that lacks records, and the bytes of those that are here. */
@@ -181,7 +181,7 @@ export class Executor {
     }
     if (missing.size === 0) return this.#run(block, records)
     this.#waiting.set(digest, { block, missing, bytes })
-    this.#options.missing(block, [...missing])
+    this.#options.missing(block)
     return undefined
   }
 

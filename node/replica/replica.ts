@@ -96,7 +96,7 @@ export class Replica {
     const honest = machineOf(this.core)
     this.injected = injectedFor?.(honest, config, home.restored) ?? { machine: honest }
     this.#loop = this.#createLoop()
-    const missing = (block: Block, records: readonly Digest[]): void => this.#missing.fetchRecords(block, records)
+    const missing = (block: Block): void => this.#missing.fetchRecords(block)
     this.executor = new Executor({ ...home, genesis, mempool, missing })
     this.#proposer = new Proposer({
       executor: this.executor,

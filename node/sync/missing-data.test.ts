@@ -83,7 +83,7 @@ it.each([
     admission: { takeProposed },
     inbox: { run: async (_: string, task: () => unknown) => task() },
     fetcher,
-  } as unknown as MissingDataPorts).fetchRecords({ header: { view: 1 } } as Block, [...missing])
+  } as unknown as MissingDataPorts).fetchRecords({ header: { view: 1 }, records: [...missing] } as unknown as Block)
   await new Promise(resolve => setImmediate(resolve))
   expect(asked).toBe(expected)
 })

@@ -107,10 +107,11 @@ export class MissingData {
   }
 
   /** Fetches records that a block needs. The admission reports when they have arrived. */
-  fetchRecords(block: Block, digests: readonly Digest[]): void {
+  fetchRecords(block: Block): void {
     const { executor, genesis, admission } = this.#ports
     const leader = leaderOf(block.header.view, genesis.validators.length)
-    const left = (): Digest[] => digests.filter(digest => executor.isAwaited(digest))
+    // all of them, because a block that is abandoned and taken up again during the fetch may lack others by then
+    const left = (): Digest[] => block.records.filter(digest => executor.isAwaited(digest))
     this.#ports.fetcher.pursue(
       `records/${block.digest}`,
       leader,
