@@ -90,10 +90,10 @@ export async function createWallet(
   for (const role of ['bank', 'auditor'] as const)
     if (chosen[role] !== undefined) serviceNamed(join(network, 'services.json'), chosen[role], role)
   const folder = join(network, 'users', name)
-  if (!uncertifiedKey(folder)) {
-    checkVacant(folder)
-    writeHome({ folder, genesisFile, seed: randomSeed(), certificate: undefined, settings })
-  }
+  const waiting = uncertifiedKey(folder)
+  if (!waiting) checkVacant(folder)
+  await checkNameFree(network, name, waiting)
+  if (!waiting) writeHome({ folder, genesisFile, seed: randomSeed(), certificate: undefined, settings })
   const key = uncertifiedKey(folder)!
   const publicKey = toHex(key)
   const config = readConfig(join(folder, 'config.json'))
@@ -113,6 +113,17 @@ export async function createWallet(
     days: certificateDays,
   })
   return { ...created, certificate }
+}
+
+/** Throws `name_taken` if the authority at hand knows the name with another key, which a new one would replace for good. */
+async function checkNameFree(network: string, name: string, key: Uint8Array | undefined): Promise<void> {
+  const folder = join(network, 'authority')
+  if (!statOf(join(folder, 'key.json'))) return
+  const { issuedTo, keysOf } = await import('../authority/users.ts')
+  if (keysOf(issuedTo({ folder }, 'user', name)).some(other => !key || other !== toHex(key)))
+    throw new MupibError('name_taken', `there is a user ${name} already, whose wallet is elsewhere`, {
+      hint: `choose another name; to replace that user's key: mupib authority issue ${name} --role user --out NEW`,
+    })
 }
 
 function passphraseOf(file: string | undefined): string | undefined {
