@@ -110,15 +110,29 @@ export async function admit(
     checkUnrevoked(home, role, name, certificate.facts.publicKey)
     const before = knownMembers(home).find(member => member.name === name && member.role === 'bank' && role === 'bank')
     const tokenValue = readTokenValue(memberRole, options.tokenValue ?? before?.tokenValue.toString())
+    // so that a revocation of its key finds it, also while this record waits
+    remember(home, certificate)
     return decide(admission(certificate, memberRole, tokenValue))
   })
-  const revoked = new Set(revokedCertificates(home))
   const { certificates } = memberNamed(home, name)
-  const settled = [certificate, ...certificates.filter(({ facts }) => revoked.has(facts.fingerprint))].map(keyOf)
+  const settled = [keyOf(certificate), ...revokedKeys(home, certificates)]
   const valid = oneOfEachKey(certificates)
     .filter(each => !settled.includes(keyOf(each)))
     .map(({ facts }) => facts.fingerprint)
   return { name, role, certificate: certificate.facts.fingerprint, ...decided(decision), ...revoking(valid) }
+}
+
+/** Returns the keys of those certificates that were revoked. */
+function revokedKeys(home: AuthorityHome, certificates: readonly Certificate[]): string[] {
+  const revoked = new Set(revokedCertificates(home))
+  return certificates.filter(({ facts }) => revoked.has(facts.fingerprint)).map(keyOf)
+}
+
+/** Returns a member's newest certificate or, if that key was revoked before the member took it up, one that is still valid. */
+function toRenew(certificates: readonly Certificate[], revoked: readonly string[]): Certificate {
+  const newest = certificates.at(-1)!
+  if (!revoked.includes(keyOf(newest))) return newest
+  return certificates.findLast(each => !revoked.includes(keyOf(each)) && each.facts.notAfter > Date.now()) ?? newest
 }
 
 interface Afterwards {
@@ -233,7 +247,7 @@ export async function renew(
   if (options.out !== undefined) checkPlaceFor(name, options.out)
   const decision = await withLedger(home, asking, 'membership', async decide => {
     const { role, tokenValue, certificates } = memberNamed(home, name)
-    const earlier = certificates.at(-1)!
+    const earlier = toRenew(certificates, revokedKeys(home, certificates))
     if (options.out !== undefined) checkPlaceFor(name, options.out, earlier.facts.publicKey)
     const ofKey = admittedFor(home, earlier.facts.publicKey)
     checkUnrevoked(home, role, name, earlier.facts.publicKey)
@@ -246,9 +260,10 @@ export async function renew(
     })
     return decide({
       ...admission(renewed, role, tokenValue),
-      // an interrupted renewal has already made a certificate, which will do as well
+      // an interrupted renewal has already made a certificate, which will do as well if it lasts about as long
       isMetBy: record =>
         ofKey.length > 1 &&
+        earlier.facts.notAfter > renewed.facts.notAfter - dayMs / 2 &&
         record.kind === 'membership' &&
         record.action === 'admit' &&
         record.certificate.fingerprint === earlier.facts.fingerprint,

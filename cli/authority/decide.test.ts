@@ -23,6 +23,7 @@ import { CertificateChecks, type Identity } from '../shared/identity.ts'
 import { Members } from '../shared/members.ts'
 import { identify, openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
+import { createWallet } from '../wallet/operations.ts'
 import { admit, end, issue, renew, revoke } from './authority.ts'
 
 async function start() {
@@ -340,6 +341,41 @@ it('revoke does not first finish the admission of the key', async () => {
   await expect(issued('auditor', 'auditor', keyOf('stolen').publicKey)).rejects.toMatchObject({
     code: 'certificate_dead',
   })
+})
+
+it('nor does any later command, although an old copy of the folder had forgotten the key', async () => {
+  const { net, asking, issued, copy } = await start()
+  const restore = copy()
+  const first = await issued('auditor', 'auditor', keyOf('stolen').publicKey)
+  const second = await issued('auditor', 'auditor', keyOf('stolen').publicKey)
+  restore()
+  await interrupted(net, () => admit(asking, second.file, {}), false)
+  await revoke(asking, first.file, 'stolen')
+  await renew(asking, 'bank', { days: 1 })
+  expect(membersOn(net).isValid(second.fingerprint, Date.now())).toBe(false)
+})
+
+it('renew does not hand out the certificate of an interrupted renewal that ends much earlier', async () => {
+  const { net, asking } = await start()
+  await interrupted(net, () => renew(asking, 'bank', { days: 1 }))
+  const { file } = await renew(asking, 'bank', { days: 3 })
+  expect(readOwnCertificate(file).facts.notAfter).toBeGreaterThan(Date.now() + 2 * 86_400_000)
+})
+
+it('renew renews the working key after a newer one was revoked', async () => {
+  const { asking, issued } = await start()
+  const next = await issued('auditor', 'auditor', keyOf('leaked').publicKey)
+  await admit(asking, next.file, {})
+  await revoke(asking, next.fingerprint, 'leaked on its way')
+  const { file } = await renew(asking, 'auditor', { days: 1 })
+  expect(toHex(readOwnCertificate(file).facts.publicKey)).toBe(toHex(keyOf('auditor').publicKey))
+})
+
+it('user create does not replace the key of a user whose wallet is elsewhere', async () => {
+  const { net, issued } = await start()
+  await issued('alice', 'user', userKey('alice').publicKey)
+  await expect(createWallet(net.dir, 'alice')).rejects.toMatchObject({ code: 'name_taken' })
+  expect(fs.existsSync(path.join(net.dir, 'users', 'alice'))).toBe(false)
 })
 
 it('fetches only the records that the folder lacks, so that a command that is repeated gets further', async () => {

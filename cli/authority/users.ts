@@ -89,7 +89,7 @@ export const issuedFor = (home: AuthorityHome, role: Role, name: string, key: Ui
 export function remember(home: AuthorityHome, certificate: Certificate): void {
   const { role, name, facts } = certificate
   const owner = ownerOf(home, facts.publicKey)
-  if (personRoles.includes(role) && (owner === undefined || owner === `${role} ${name}`)) register(home, certificate)
+  if (owner === undefined || owner === `${role} ${name}`) register(home, certificate)
 }
 
 /** Returns the certificate's file. Throws `conflict` if its key is somebody else's. */
