@@ -31,15 +31,15 @@ async function validator(name: string, pages: Record<string, unknown> = {}): Pro
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-/** Opens a console for a first validator and three honest ones. */
-async function open(first: string) {
+/** Opens a console for these validators, and honest ones up to four. */
+async function open(...first: string[]) {
   const folder = fs.mkdtempSync(join(tmpdir(), 'mupib-console-'))
   onTestFinished(() => fs.rmSync(folder, { recursive: true }))
   const genesisFile = join(folder, 'genesis.json')
   fs.writeFileSync(genesisFile, genesisToJson(genesis))
-  const others = await Promise.all(['v2', 'v3', 'v4'].map(name => validator(name)))
+  const others = await Promise.all(['v1', 'v2', 'v3', 'v4'].slice(first.length).map(name => validator(name)))
   const server = await openConsole({
-    validators: await validatorsOf('', [first, ...others]),
+    validators: await validatorsOf('', [...first, ...others]),
     genesisFile,
     dir: undefined,
   })
@@ -69,6 +69,16 @@ test('lists no unproved evidence on the word of the first validator', async () =
   expect(await ask('/evidence')).toEqual({ rows: [], gaps: [] })
 })
 
+test('takes validators for witnesses of the same thing, in whichever order they saw two records', async () => {
+  const [guilty, first, second] = [genesis.members[0]!.certificate.fingerprint, digestOfName('a'), digestOfName('b')]
+  const seen = { type: 'number_reuse', guilty, kind: 'publication', number: 1, first, second }
+  const { ask } = await open(
+    await validator('v1', { '/evidence': [seen] }),
+    await validator('v2', { '/evidence': [{ ...seen, first: second, second: first }] }),
+  )
+  expect((await ask<Gathered<unknown>>('/evidence')).rows).toHaveLength(1)
+})
+
 test('works while the first validator is down, and says that evidence may be missing', async () => {
   const { ask } = await open('127.0.0.1:1')
   expect((await ask<Gathered<unknown>>('/evidence')).gaps).toEqual([expect.stringContaining('may be missing')])
@@ -84,6 +94,12 @@ test('does not mix the blocks of a network that was made anew with those of the 
   const { ask, genesisFile } = await open(await validator('v1'))
   fs.writeFileSync(genesisFile, genesisToJson({ ...genesis, name: 'anew' }))
   expect(await ask('/now')).toMatchObject({ error: { code: 'wrong_network' } })
+})
+
+test.skipIf(!chromium)(`shows a token although a validator tells nonsense for its dates${chromiumNote}`, async () => {
+  const token = { state: 'unspent', value: '1', issuedAt: 'x', payBy: 'x', expiry: 'x', hash: digestOfName('a') }
+  const { browse } = await open(await validator('v1', { '/tokens/bank-1-0': token }))
+  await (await browse('/tokens/bank-1-0')).until(shows('an unknown time'))
 })
 
 test.skipIf(!chromium)(`takes a secret that is pasted into an open tab${chromiumNote}`, async () => {

@@ -39,7 +39,7 @@ export class Purchases {
     let auditor: ReturnType<typeof ownService> | undefined
     while (!signal.aborted) {
       try {
-        auditor ??= ownService(identityOf(home), serviceNamed(home.servicesFile, home.name, 'auditor').base)
+        auditor ??= ownService(identityOf(home), serviceNamed(home.servicesFile, home.name, 'auditor').base, { signal })
         const { next, purchases, verdictsMs } = await auditor<Answer>('GET', `/purchases?since=${since ?? 0}`)
         // what the first answer reports happened before anybody was looking
         if (since !== undefined) onVerdicts(verdictsMs)

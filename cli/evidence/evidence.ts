@@ -55,8 +55,10 @@ interface KeptByValidator {
 
 /** Converts a validator's evidence to a file. */
 function fileOf(network: Digest, { type, guilty, first, second, kind, number }: KeptByValidator): object {
-  const about = type === 'number_reuse' ? { signer: guilty, record: kind, number } : {}
-  return { format: evidenceFormat, network, kind: type, certificates: [], ...about, first, second }
+  const file = { format: evidenceFormat, network, kind: type, certificates: [], first, second }
+  if (type !== 'number_reuse') return file
+  // validators that saw the records in opposite orders are witnesses of the same thing
+  return { ...file, signer: guilty, record: kind, number, ...(first > second && { first: second, second: first }) }
 }
 
 /**

@@ -66,8 +66,9 @@ const times = new Intl.DateTimeFormat('en-GB', { dateStyle: 'short', timeStyle: 
 
 export const count = (value: number): string => numbers.format(value)
 
-/** Formats a time in milliseconds since 1970 or ISO 8601. */
-export const time = (at: number | string): string => times.format(new Date(at))
+/** Formats a time in milliseconds since 1970 or ISO 8601. Most come from a validator, which may say anything. */
+export const time = (at: number | string): string =>
+  Number.isNaN(new Date(at).getTime()) ? 'an unknown time' : times.format(new Date(at))
 
 export const milliseconds = (ms: number): string =>
   ms < 1_000 ? `${Math.round(ms)} ms` : `${Number((ms / 1_000).toFixed(ms < 10_000 ? 2 : 1))} s`
