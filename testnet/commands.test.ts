@@ -151,6 +151,24 @@ test(
 )
 
 test(
+  'down ends a runner whose validator was restarted, and up leaves out a vendor and an auditor that were revoked',
+  async () => {
+    const dir = path.join(home, 'revoked')
+    const up = ['--dir', dir, 'testnet', 'up', '--validators', '1', '--vendors', '1']
+    const ended = exitOf(await startUntil(/the network is up/, up, home))
+    await succeed('--dir', dir, 'testnet', 'restart', 'v1')
+    for (const name of ['vendor-1', 'auditor'])
+      await succeed('--dir', dir, 'authority', 'revoke', name, '--reason', 'x')
+    await succeed('--dir', dir, 'testnet', 'down')
+    await within('the runner ends', ended)
+    const { exitCode, errors } = await mupib(...up, '--detach')
+    await succeed('--dir', dir, 'testnet', 'down')
+    expect([exitCode, errors.match(/\S+(?=: left out)/g)]).toEqual([0, ['auditor', 'vendor-1']])
+  },
+  2 * failureLimitMs,
+)
+
+test(
   'an interrupted demo ends with a failure and leaves nothing behind',
   async () => {
     const tmp = path.join(home, 'tmp')

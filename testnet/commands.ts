@@ -1,5 +1,6 @@
 // The commands `testnet …`: options in, results out; what they do stands in the files that they call.
 import * as path from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { Option } from 'commander'
 import { readMember } from '../cli/key/member-file.ts'
 import { aborted, interruptible } from '../cli/shared/interrupt.ts'
@@ -45,20 +46,20 @@ function reportText(report: NetworkReport & { readonly console?: string }): stri
   ])}`
 }
 
+const restartedCheckMs = 200
+
 // In the foreground: stays until Ctrl-C or until nothing runs any more, tells when a process ends meanwhile, and stops the rest.
 async function stayUp(network: RunningNetwork, output: Output, signal: AbortSignal): Promise<void> {
   const { actors } = network.files
-  const allGone = new Promise<void>(resolve => {
-    for (const { actor, ended } of network.processes.values())
-      void ended.then(end => {
-        if (!signal.aborted) output.progress(`${actor.name}: ${endText(end)}; its log is ${actor.logFile}`)
-        // one that another command has restarted runs as well
-        const processes = listProcesses()
-        if (!actors.some(other => processesOf(other, processes).length > 0)) resolve()
-      })
+  const ends = [...network.processes.values()].map(async ({ actor, ended }) => {
+    const end = await ended
+    if (!signal.aborted) output.progress(`${actor.name}: ${endText(end)}; its log is ${actor.logFile}`)
   })
   output.progress('the network is up; Ctrl-C stops it')
-  await Promise.race([aborted(signal), allGone])
+  await Promise.race([aborted(signal), Promise.all(ends)])
+  // what another command has restarted runs as well, and nothing tells this process of its end
+  const isRunning = (processes = listProcesses()): boolean => actors.some(one => processesOf(one, processes).length > 0)
+  while (!signal.aborted && isRunning()) await pause(restartedCheckMs)
   output.progress('stopping')
   await network.stop()
 }

@@ -218,7 +218,8 @@ function reportOf(network: NetworkFiles, processes: ReadonlyMap<string, StartedP
     }),
     ...(relay ? { relay } : {}),
     ...(bank ? { bank } : {}),
-    ...(auditor ? { auditor, auditors: listed(network.auditors), vendors: listed(network.vendors) } : {}),
+    ...(auditor ? { auditor } : {}),
+    ...(bank ? { auditors: listed(network.auditors), vendors: listed(network.vendors) } : {}),
   }
 }
 
@@ -282,6 +283,20 @@ export async function upNetwork(
   }
 }
 
+/** Opens the parties' accounts. Returns those that have one: a revoked party must not keep the others from starting. */
+async function withAccounts(network: NetworkFiles, parties: readonly Actor[], progress: Progress): Promise<Actor[]> {
+  const living: Actor[] = []
+  for (const party of parties)
+    try {
+      await openAccounts(network, [party])
+      living.push(party)
+    } catch (error) {
+      if (!(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
+      progress(`${party.name}: left out, because ${error.message}`)
+    }
+  return living
+}
+
 async function startNetwork(
   network: NetworkFiles,
   unlock: Unlock,
@@ -308,8 +323,7 @@ async function startNetwork(
     if (options.clients !== false) {
       await startServices(network, network.banks, progress, signal, onStarted)
       const parties = [...network.auditors, ...network.vendors].filter(({ name }) => !options.newcomers?.includes(name))
-      await openAccounts(network, parties)
-      await startServices(network, parties, progress, signal, onStarted)
+      await startServices(network, await withAccounts(network, parties, progress), progress, signal, onStarted)
     }
     if (options.detach === true) await unlock()
     return { files: network, report: reportOf(network, processes), processes, stop }
