@@ -175,8 +175,7 @@ export class WalletBook {
 
   #apply(event: WalletEvent): WriteOp[] {
     const changes = changesOf(this.#tokens, event)
-    if (event.type === 'receive' || event.type === 'regain')
-      for (const { group } of event.tokens) this.#issuers.add(group.bank)
+    if (event.type === 'receive') for (const { group } of event.tokens) this.#issuers.add(group.bank)
     for (const { name, token, state } of changes) {
       const { group, index, signature } = token
       if (state) this.#tokens.set(name, { group, index, signature, state })

@@ -270,7 +270,7 @@ describe('a payment at the real auditor', () => {
     expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'declined' } }])
     await wallet.close()
     const again = await world.openWallet(wallet.home.dir)
-    expect(again.balance()).toMatchObject({ tokens: 5, open: 0, totals: { spent: 0 } })
+    expect(again.balance()).toMatchObject({ tokens: 5, open: 0 })
     expect((await again.pay(newspaper('kiosk', 5n))).entry.state).toBe('delivered')
   })
 })

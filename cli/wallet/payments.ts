@@ -1,8 +1,9 @@
 // A wallet's payments: signs them, sends them to the vendor, and follows what vendor and auditor sign about them.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
+import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { storeLost } from '../../proto/statements.ts'
+import { isGivenUp } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
 import { checkReceipt, readAuthorization, statementFromJson } from '../shared/authorization.ts'
@@ -185,27 +186,32 @@ export class Payments {
   async inquire(entry: PaymentEntry): Promise<PaymentEntry> {
     const { digest, payment } = entry
     const { auditor } = payment
-    const reply = await this.#parties.auditor<VendorReply>(auditor, 'POST', '/inquiries', presentedToJson(payment))
-    if (entry.state === 'claim') return this.#regain(entry, reply.authorization)
-    const told = await this.#hear(entry, reply)
+    const inquiry = presentedToJson(payment)
+    const told = await this.#hear(entry, await this.#parties.auditor(auditor, 'POST', '/inquiries', inquiry))
     if (told.authorization?.statement.answer !== 'pending') return told
     return this.#hear(told, await this.#parties.auditor(auditor, 'GET', `/payments/${digest}?wait=1`))
   }
 
   /**
-   * Takes back the tokens of a claim if its auditor has lost the approval, and given the payment up (U4). Any other
-   * rejection would contradict the approval, which is then worth more as evidence.
+   * Takes back the tokens of a claim if its auditor has lost the approval, and rejected the payment since (U4). Makes no
+   * inquiry, which would have an auditor with an old store deny a sale that may have been delivered.
    */
-  async #regain(entry: PaymentEntry, said: unknown): Promise<PaymentEntry> {
+  async regain(entry: PaymentEntry): Promise<PaymentEntry> {
     const { digest, payment } = entry
-    const authorization = await this.#news.read(() => readAuthorization(said, this.#home, payment.auditor, digest))
-    const { answer, reason, time } = authorization.statement
-    if (answer !== 'declined' || reason !== storeLost) return entry
+    // the tokens are in a block, or those of a former key
+    if (entry.authorization?.statement.block !== 0 || !bytesEqual(payment.holder, this.#home.key.publicKey))
+      return entry
+    const reply = await this.#parties.auditor<VendorReply>(payment.auditor, 'GET', `/payments/${digest}`)
+    const authorization = await this.#news.read(() =>
+      readAuthorization(reply.authorization, this.#home, payment.auditor, digest),
+    )
+    const { answer, block, time } = authorization.statement
+    if (!isGivenUp(answer) || block !== 0) return entry
     await this.#outlast(time)
     // a backup leaves out publications that have expired
     const tokens = payment.tokens.filter(({ group }) => this.#book.store.group(group.bank, group.publication))
     const declined: PaymentEntry = { ...entry, authorization, state: 'declined' }
-    await this.#book.note(declined, { type: 'regain', to: digest, tokens, as: this.#book.surenessOf(entry.time) })
+    await this.#book.note(declined, { type: 'receive', tokens, as: this.#book.surenessOf(entry.time) })
     return declined
   }
 }

@@ -6,8 +6,8 @@
 // U3 Pledged tokens become free again only by the auditor's signed `declined` or `not_queued`, and not before its date.
 //    A vendor's word frees none.
 // U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
-//    remains a claim against the vendor. If the auditor loses its store and then gives the payment up, the tokens
-//    come back.
+//    remains a claim against the vendor. If the auditor loses its approval and rejects the payment, the tokens arrive
+//    again.
 //    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank. They
 //    never become free, not even after the checks of U6.
 // U5 Tokens on their way back to the bank never become free again. The ledger's verdict ends them. If the bank refuses
@@ -47,8 +47,7 @@ export const tokenName = ({ group, index }: LooseToken): TokenName => `${group.b
 export type WalletEvent =
   | { readonly type: 'receive'; readonly tokens: readonly LooseToken[]; readonly as: 'free' | 'unchecked' }
   | {
-      /** `regain` takes back a `spend`. */
-      readonly type: 'free' | 'regain'
+      readonly type: 'free'
       readonly to: Digest
       readonly tokens: readonly LooseToken[]
       readonly as: 'free' | 'unchecked'
@@ -119,7 +118,6 @@ function changed(
 export function changesOf(tokens: Tokens, event: WalletEvent): TokenChange[] {
   switch (event.type) {
     case 'receive':
-    case 'regain':
       return event.tokens.map(token => {
         const name = tokenName(token)
         assert(!tokens.has(name), `token ${name} is there already`)
@@ -156,8 +154,6 @@ export function totalsAfter(totals: Totals, event: WalletEvent): Totals {
       return { ...totals, received: totals.received + event.tokens.length }
     case 'spend':
       return { ...totals, spent: totals.spent + event.tokens.length }
-    case 'regain':
-      return { ...totals, spent: totals.spent - event.tokens.length }
     case 'returned': {
       const lost = totals.lost + event.tokens.length - event.refunded
       return { ...totals, returned: totals.returned + event.refunded, lost }

@@ -206,8 +206,8 @@ export class Wallet {
     const asked = await this.#once(entry, () => this.#payments.askVendor(entry, false))
     const hasEnded = this.home.members.hasEnded('auditor', entry.payment.auditor)
     if (asked.entry.state === 'claim' && !hasEnded) {
-      const ruled = await this.#once(asked.entry, () => this.#payments.inquire(asked.entry))
-      return ruled.entry.state === 'claim' ? { ...ruled, problem: asked.problem ?? ruled.problem } : ruled
+      const ruled = await this.#once(asked.entry, () => this.#payments.regain(asked.entry))
+      return ruled.entry.state === 'claim' ? asked : ruled
     }
     if (asked.entry.state !== 'open') return asked
     if (hasEnded)
