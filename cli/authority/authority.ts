@@ -114,25 +114,13 @@ export async function admit(
     remember(home, certificate)
     return decide(admission(certificate, memberRole, tokenValue))
   })
+  const revoked = new Set(revokedCertificates(home))
   const { certificates } = memberNamed(home, name)
-  const settled = [keyOf(certificate), ...revokedKeys(home, certificates)]
+  const settled = [certificate, ...certificates.filter(({ facts }) => revoked.has(facts.fingerprint))].map(keyOf)
   const valid = oneOfEachKey(certificates)
     .filter(each => !settled.includes(keyOf(each)))
     .map(({ facts }) => facts.fingerprint)
   return { name, role, certificate: certificate.facts.fingerprint, ...decided(decision), ...revoking(valid) }
-}
-
-/** Returns the keys of those certificates that were revoked. */
-function revokedKeys(home: AuthorityHome, certificates: readonly Certificate[]): string[] {
-  const revoked = new Set(revokedCertificates(home))
-  return certificates.filter(({ facts }) => revoked.has(facts.fingerprint)).map(keyOf)
-}
-
-/** Returns a member's newest certificate or, if that key was revoked before the member took it up, one that is still valid. */
-function toRenew(certificates: readonly Certificate[], revoked: readonly string[]): Certificate {
-  const newest = certificates.at(-1)!
-  if (!revoked.includes(keyOf(newest))) return newest
-  return certificates.findLast(each => !revoked.includes(keyOf(each)) && each.facts.notAfter > Date.now()) ?? newest
 }
 
 interface Afterwards {
@@ -247,7 +235,7 @@ export async function renew(
   if (options.out !== undefined) checkPlaceFor(name, options.out)
   const decision = await withLedger(home, asking, 'membership', async decide => {
     const { role, tokenValue, certificates } = memberNamed(home, name)
-    const earlier = toRenew(certificates, revokedKeys(home, certificates))
+    const earlier = certificates.at(-1)!
     if (options.out !== undefined) checkPlaceFor(name, options.out, earlier.facts.publicKey)
     const ofKey = admittedFor(home, earlier.facts.publicKey)
     checkUnrevoked(home, role, name, earlier.facts.publicKey)

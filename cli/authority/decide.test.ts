@@ -362,11 +362,13 @@ it('renew does not hand out the certificate of an interrupted renewal that ends 
   expect(readOwnCertificate(file).facts.notAfter).toBeGreaterThan(Date.now() + 2 * 86_400_000)
 })
 
-it('renew renews the working key after a newer one was revoked', async () => {
+it('renew does not go back to a replaced key when the newer one is revoked, but admitting it again does', async () => {
   const { asking, issued } = await start()
   const next = await issued('auditor', 'auditor', keyOf('leaked').publicKey)
   await admit(asking, next.file, {})
   await revoke(asking, next.fingerprint, 'leaked on its way')
+  await expect(renew(asking, 'auditor', { days: 1 })).rejects.toMatchObject({ code: 'certificate_dead' })
+  await admit(asking, (await issued('auditor', 'auditor', keyOf('auditor').publicKey)).file, {})
   const { file } = await renew(asking, 'auditor', { days: 1 })
   expect(toHex(readOwnCertificate(file).facts.publicKey)).toBe(toHex(keyOf('auditor').publicKey))
 })
