@@ -1,6 +1,7 @@
 // Bringing a network up: its folders made if they are missing, its processes started together, each awaited by what it reports.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import { readOwnCertificate } from '../../cli/shared/actor-home.ts'
 import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
 import { checkFree } from '../../cli/shared/output-paths.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -291,7 +292,9 @@ async function withAccounts(network: NetworkFiles, parties: readonly Actor[], pr
       await openAccounts(network, [party])
       living.push(party)
     } catch (error) {
-      if (!(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
+      // an expired certificate has the same code, and can be renewed
+      const isExpired = readOwnCertificate(party.certificateFile).facts.notAfter <= Date.now()
+      if (isExpired || !(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
       progress(`${party.name}: left out, because ${error.message}`)
     }
   return living
