@@ -688,6 +688,18 @@ describe('rule 7: a finalization', () => {
     expect(lone.core.final.block).toBe(two)
   })
 
+  test('b: the finalization of a later block, by which the shell has advanced, is committed or passed on', () => {
+    const two = child(one, 2)
+    const advanced = { type: 'advanced', tip: { block: one, outcome: toyOutcome(one) } } as const
+    const proof = certificate('finalize', two)
+    const [holding, lacking] = [new Lone(), new Lone()]
+    holding.certificate('notarize', one)
+    holding.propose(two)
+    holding.feed({ ...advanced, certificate: proof })
+    expect(holding.core.final.block).toBe(two)
+    expect(certificatesIn(lacking.feed({ ...advanced, certificate: proof }))).toEqual(['finalize 2'])
+  })
+
   test('blocks beside the final one are abandoned, with all that stands on them', () => {
     const lone = new Lone()
     lone.propose(empty)

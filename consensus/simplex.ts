@@ -37,7 +37,8 @@
 //     past.
 //     a. Commit them, parents first, once all are executed to their certified outcomes.
 //     b. If blocks are missing, pass the finalization on, in case those who hold them do not know it, and fetch final
-//        blocks.
+//        blocks. A finalization that proves them counts like any other. Ancestors of a block that this node has voted
+//        for are fetched one by one as well (6c).
 //  8. Upon a start: restore the journal and follow at once, but sign nothing
 //     a. until q−1 others have reported which votes of this key they hold in its newest view (if n = 1, sign at once);
 //     b. then sign, and resend stored votes of undecided views instead of signing new ones.
@@ -414,4 +415,7 @@ function advance(turn: Turn, tip: FinalBlock, certificate: QuorumCertificate): v
   stopIfOutcomeDiffers(turn, tip.block.digest, tip.outcome)
   moveTip(turn, tip, certificate)
   enter(turn, certificate.view + 1, 'final')
+  // It may finalize a later block, and only a faulty peer may know it. Until that block is final here, this node cannot
+  // serve runs that end below its tip.
+  takeCertificate(turn, certificate)
 }
