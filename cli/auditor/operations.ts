@@ -21,6 +21,7 @@ import type { AuditorHome } from './context.ts'
 import { presentedMaterial } from './findings.ts'
 import type { Ruling } from './frozen-transfers.ts'
 import { openAuditorHome } from './home.ts'
+import type { Settlement } from './money-store.ts'
 import type { Presented } from './payment-store.ts'
 
 /** The answer to a payment. Only the authorization counts; the rest is for people. */
@@ -36,10 +37,19 @@ export interface Told {
 /** What the service and the commands offer, as JSON. */
 export type AuditorOperations = Awaited<ReturnType<typeof auditorOperations>>
 
+/**
+ * Returns a payment's transfer if its vendor may have it. A bank takes it from the vendor unless its signer was revoked,
+ * so one that rests on the word of another key could not be frozen any more.
+ */
+function transferToShow({ transfer, shownUnder }: Settlement): Settlement['transfer'] {
+  return shownUnder === undefined || shownUnder === transfer?.statement.signer ? transfer : undefined
+}
+
 /** Returns an authorization as JSON, with the transfer that it caused. */
 export function toldJson(auditor: Auditor, authorization: SignedAuthorization): Told {
   const { payload, answer, reason, block } = authorization.statement
-  const transfer = answer === 'approved' ? auditor.context.money.settlement(payload)?.transfer : undefined
+  const settlement = answer === 'approved' ? auditor.context.money.settlement(payload) : undefined
+  const transfer = settlement && transferToShow(settlement)
   return {
     digest: payload,
     authorization: statementToJson(authorization),

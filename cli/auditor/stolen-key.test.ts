@@ -26,6 +26,7 @@ import { run } from '../testing/in-process.ts'
 import { kept } from '../testing/stores.ts'
 import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
+import { toldJson } from './operations.ts'
 import { othersBooks } from './others-books.ts'
 import { reconcile } from './reconcile.ts'
 import { booksJson, trustFileJson } from './reports.ts'
@@ -337,7 +338,7 @@ it('is paid for a payment beside which the thief has put an unsigned one', async
   expect((await auditBooks(auditor)).redemptions).toMatchObject([{ amount: '2', state: 'redeemed' }])
 })
 
-it('freezes what it owes for forged tokens in a block that it had taken for one of a lost store', async () => {
+it('freezes what it owes for forged tokens in a block that it had taken for a lost store’s, and hands out no transfer', async () => {
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0 }, store)
@@ -349,7 +350,9 @@ it('freezes what it owes for forged tokens in a block that it had taken for one 
 
   const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
   world.onClose(() => auditor.close())
-  await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)
+  const approval = await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)
+  // the bank would take it from the vendor
+  expect(toldJson(auditor, approval).transfer).toBeUndefined()
   await auditor.flush()
   expect(await auditor.frozen.list()).toMatchObject([{ amount: 1n, received: 0n }])
 })
