@@ -256,7 +256,9 @@ export class Outbox implements Sender {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
     const reply = await this.#order<Transferred>(peer, '/transfers', { transfers }).catch((error: unknown) => {
-      if (part.length > 1 || !(error instanceof MupibError) || error.code !== 'conflict') throw error
+      // the same code without a payment means that the auditor's key has somebody else's account
+      const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
+      if (part.length > 1 || !isAboutIt) throw error
       // a store that is now lost already had it paid, perhaps with different rounding
       const startedAt = this.#context.money.bankStart(bank) ?? 0
       return { startedAt, expected: startedAt, results: [{ payload: part[0]![1].payload, state: 'repeated' }] }
