@@ -181,9 +181,10 @@ export class Auditor {
 
   /**
    * Sends what is queued, for one user or all, and waits for the verdicts, then for a limited time until the banks
-   * have accepted what follows. Returns how many users had something, and how many orders to banks are left undone.
+   * have accepted what follows. Returns how many users had something, of how many the ledger has refused a block, and how many orders
+   * to banks are left undone.
    */
-  async flush(user?: string): Promise<{ flushed: number; undone: number }> {
+  async flush(user?: string): Promise<{ flushed: number; refused: number; undone: number }> {
     const { queues, outbox } = this.#parts
     const flushed = await queues.flush(user)
     const open = (): object[] => [...outbox.openTransfers(), ...outbox.openRedemptions()]
@@ -195,7 +196,8 @@ export class Auditor {
       return outbox.settled()
     })
     await atMost(bankLimitMs, settled)
-    return { flushed, undone: open().filter(order => due.has(order)).length }
+    const refused = [...queues.states()].filter(([key, { refusal }]) => refusal !== undefined && key === (user ?? key))
+    return { flushed, refused: refused.length, undone: open().filter(order => due.has(order)).length }
   }
 
   /**

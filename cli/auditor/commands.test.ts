@@ -1,6 +1,7 @@
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { writeRunFile } from '../shared/run-file.ts'
+import { AuditorWorld } from '../testing/auditor.ts'
 import { run } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { mupib } from '../testing/programs.ts'
@@ -33,4 +34,20 @@ it('flush and status say what the bank has not paid, and why; the lists show the
     expect(output).toMatch(line)
     expect(output).not.toMatch(/undefined|NaN|object/)
   }
+})
+
+it('flush fails if the ledger refuses a block, although every vendor is paid', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const auditor = await world.auditor({ trust: { w0: 10 } })
+  world.onClose(() => auditor.close())
+  const user = await world.user(4)
+  await world.buy(auditor, user, user.tokens)
+  await auditor.outbox.settled()
+  const { dir, certificate } = auditor.home
+  world.net.ledger.passTo(certificate.facts.notAfter + 1)
+  const http = await world.serveAuditor(auditor)
+  writeRunFile(path.join(dir, 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
+  const flushed = await run('auditor', 'flush', '--no-json', '--dir', dir)
+  expect(flushed).toMatchObject({ exitCode: 1, output: expect.stringMatching(/^refused blocks +1$/m) })
 })

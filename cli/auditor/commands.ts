@@ -54,17 +54,17 @@ function addSubmit(auditor: Command): void {
   auditor
     .command('flush [user]')
     .description(
-      'send what is queued, of one user or of all, and wait for the verdicts; exits with 1 if an order to a bank stays open',
+      'send what is queued, of one user or of all, and wait for the verdicts; exits with 1 if a block is refused or an order to a bank stays open',
     )
     .examples('mupib auditor flush')
     .does(async (output, user: string | undefined) => {
       await withAuditor(output, async operations => {
         const done = await operations.flush(user)
-        output.result(done, ({ flushed, outbox }) =>
-          pairs([['users with something to send', flushed], ...outboxPairs(outbox)]),
+        output.result(done, ({ flushed, refused, outbox }) =>
+          pairs([['users with something to send', flushed], ['refused blocks', refused], ...outboxPairs(outbox)]),
         )
         // whoever ends an auditor after its flush would lose what is open
-        if (done.undone > 0) process.exitCode = exitCodes.refused
+        if (done.refused + done.undone > 0) process.exitCode = exitCodes.refused
       })
     })
 }

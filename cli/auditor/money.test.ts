@@ -403,7 +403,7 @@ describe('money', () => {
     await auditor.flush()
     await world.restartBank(() => {})
     vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('rate_limited', 'later'))
-    expect(await auditor.flush()).toEqual({ flushed: 0, undone: 1 })
+    expect(await auditor.flush()).toEqual({ flushed: 0, refused: 0, undone: 1 })
     const { checks, redemptions } = await auditBooks(auditor)
     expect([checks.filter(({ holds }) => !holds), redemptions]).toMatchObject([[], [{ state: 'open' }]])
   })
@@ -414,7 +414,7 @@ describe('money', () => {
     const user = await world.user(2)
     await world.buy(auditor, user, user.tokens)
     vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('refused', 'x'.repeat(300_000)))
-    expect(await auditor.flush()).toEqual({ flushed: 1, undone: 1 })
+    expect(await auditor.flush()).toEqual({ flushed: 1, refused: 0, undone: 1 })
     expect(auditor.outbox.status()).toMatchObject({ redemptions: { lastFailure: 'unreachable' } })
   })
 
