@@ -238,6 +238,15 @@ export class Bank {
     return this.#context.accounts.accountOf(certificate)
   }
 
+  /** Returns the account that an operator means by a key: an auditor keeps the one of its first key. */
+  accountWith(key: AccountId): AccountId {
+    if (this.#context.accounts.account(key)) return key
+    const auditor = this.home.members
+      .all('auditor')
+      .find(({ certificates }) => certificates.some(({ publicKey }) => toHex(publicKey) === key))
+    return (auditor && this.#context.accounts.accountNamed('auditor', auditor.name)) ?? key
+  }
+
   /** Throws `no_account`. */
   account(key: AccountId): AccountWithBalance {
     const account = this.#context.accounts.account(key)
@@ -296,14 +305,15 @@ export class Bank {
   }
 
   /**
-   * Returns a holder's orders that were not refused and whose tokens have not expired, for a wallet that has lost
+   * Returns a holder's orders that were not refused and whose tokens may still bring money, for a wallet that has lost
    * them.
    */
   async ordersOf(holder: Uint8Array): Promise<PaidOrder[]> {
     const { tokens } = this.#context
-    const now = Date.now()
+    // an outage may have extended their life (E7), so they count until they are booked as expired
+    const since = Date.now() - this.home.own.redemptionMs
     const orders = await tokens.ordersOf(toHex(holder))
-    const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? now) >= now
+    const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? since) >= since
     return orders.filter(order => order.refusal === undefined && isAlive(order))
   }
 

@@ -49,7 +49,7 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     },
     accounts: async () => ({ accounts: (await bank.accounts()).map(accountToJson) }),
     deposit: async (account: string, amount: string, reference: string) => ({
-      account: accountToJson(await bank.deposit(account, parseAmount(amount), reference)),
+      account: accountToJson(await bank.deposit(bank.accountWith(account), parseAmount(amount), reference)),
     }),
     issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(request))), published: false }),
     async issueFinal(request: IssueJson): Promise<Json> {
@@ -63,8 +63,10 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
-    statement: (account: string) =>
-      wholeStatement(async after => statementToJson(bank.account(account), await bank.statement(account, after))),
+    statement: (key: string) => {
+      const account = bank.accountWith(key)
+      return wholeStatement(async after => statementToJson(bank.account(account), await bank.statement(account, after)))
+    },
     books: async () => plain(booksToJson(await bank.books())),
     proof: async (publication: number) => proofJson(bank.proof(publication)),
     status: async () => plain(bank.status()),

@@ -106,7 +106,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   server.get<{ Params: { key: string }; Querystring: StatementQuery }>(
     '/statement/:key',
     { schema: statementOf },
-    (request, reply) => sendStatement(reply, request.query, bank, request.params.key),
+    (request, reply) => sendStatement(reply, request.query, bank, bank.accountWith(request.params.key)),
   )
   server.post<{ Body: { order: string; count: number } }>(
     '/withdrawals',
