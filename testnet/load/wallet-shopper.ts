@@ -162,7 +162,8 @@ export class WalletShopper extends Shopper {
     if (this.wallet.book.openEntries.filter(({ kind }) => kind === 'return').length >= openReturnsMax) return
     try {
       const [begun] = await this.#withWallet(wallet => wallet.returnTokens(1, true))
-      await this.settle(({ number }) => number === begun!.entry.number)
+      // a restored wallet may have a payment under the same number, which can stay open for good
+      await this.settle(({ kind, number }) => kind === 'return' && number === begun!.entry.number)
     } catch (error) {
       // it has no token left
       unlessBug(error)
