@@ -1,7 +1,7 @@
 // What some seeds add to a drawn schedule: rarer troubles of parties, which need other times and rule out some faults.
 import { pauses } from '../../cli/vendor/retries.ts'
 import { Random } from '../../consensus/random.ts'
-import { changesCertificate, type Fault, type Manifest, thiefTricks } from '../experiments/manifest.ts'
+import { type Action, changesCertificate, type Fault, type Manifest, thiefTricks } from '../experiments/manifest.ts'
 
 /** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
 const twists = [
@@ -15,6 +15,8 @@ const twists = [
 
 /** From this seed on, every schedule has two twists. */
 const mixedFrom = 1_000_000
+/** From this seed on, more faults are aimed at the moment of a twist. */
+const meetingsFrom = 2_000_000
 
 /** Returns the seed's own twist, if it has one, and from `mixedFrom` on drawn ones up to two; in the order of the list. */
 function twistsOf(seed: number): typeof twists {
@@ -209,8 +211,48 @@ function withPeople(random: Random, manifest: Manifest): Manifest {
   return { ...manifest, load: { ...load, returns }, phases: { ...phases, settle }, faults: [...faults, ...changes] }
 }
 
+/** Returns the process that has to cope with a rare event: a lost store, another key or another partner. */
+function partyHitBy(fault: Fault): string | undefined {
+  if (fault.action === 'restoreWallets' || fault.action === 'changeAuditor') return 'auditor'
+  if (fault.action === 'changeBank') return fault.party === 'users' ? 'bank' : fault.party
+  const isLoss = fault.action === 'oldSnapshot' || fault.action === 'wipe'
+  const name = isLoss ? fault.nodes[0] : 'member' in fault ? fault.member : undefined
+  return name && /^(bank|auditor|vendor|till|client)/.test(name) ? name : undefined
+}
+
+/** Around the beginning or the end of a rare event, its party has more trouble, or those on whom it relies have. */
+function withMeetings(random: Random, manifest: Manifest): Manifest {
+  const { phases, faults } = manifest
+  const rare = faults.filter(partyHitBy)
+  if (rare.length === 0 || isSlowRun(manifest)) return manifest
+  const event = random.pick(rare)
+  const party = partyHitBy(event)!
+  const meetings = [1, 2].map((): Fault => {
+    const nodes = [random.pick([party, party, party, 'bank', 'auditor', 'vendor-1'])]
+    const trouble = random.pick<Action>([
+      { action: 'killAtBoundary', nodes },
+      { action: 'killAtBoundary', nodes },
+      { action: 'powerLoss', nodes },
+      { action: 'restart', nodes, rolling: false },
+      { action: 'ioError', nodes },
+      { action: 'lostCalls', nodes, rate: random.pick([0.3, 1]) },
+      { action: 'slowCalls', nodes, by: random.pick([400, 2_000]) },
+      { action: 'pause', nodes: ['validators'] },
+    ])
+    const at = Math.max(0, event.at + random.pick([0, event.lasts ?? 0]) + random.between(-200, 500))
+    return { at, lasts: random.pick([60, 300, 1_000]), every: undefined, ...trouble }
+  })
+  const longer = { ...phases, faults: Math.max(phases.faults, ...meetings.map(({ at, lasts }) => at + lasts!)) }
+  return { ...manifest, phases: longer, faults: [...faults, ...meetings] }
+}
+
 /** Adds a seed's twists to its schedule. */
 export function withTwists(seed: number, plain: Manifest): Manifest {
+  const twisted = withOwnTwists(seed, plain)
+  return seed < meetingsFrom ? twisted : withMeetings(new Random(seed).fork(90), twisted)
+}
+
+function withOwnTwists(seed: number, plain: Manifest): Manifest {
   const twisted = twistsOf(seed).reduce((drawn, { stream, add }) => add(new Random(seed).fork(stream), drawn), plain)
   // not one of the twists, because most schedules have no channels
   if (seed % 20 === 1) return withCrowd(new Random(seed).fork(87), twisted)
