@@ -105,7 +105,7 @@ export class Intake {
     this.#checkPresentation(presentation, digest, payment, vendor)
     if (payment.details.vendor !== vendor.name) return this.#turnAway('stolen_payload', digest, presented, vendor)
     // look it up and accept it in one turn, so that a payment that arrives twice at once counts once
-    const lost = this.#lost.find(digest, presented)
+    const lost = this.#lost.find(digest, presented, vendor)
     if (!lost && this.#parts.authorizations.known(digest)) return this.#again(digest, presented, vendor)
     // nobody knows any more when a lost payment was taken, and its own date is the user's choice
     const user = lost

@@ -6,7 +6,7 @@ import { type Certificate, certifiedKeys } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { storeLost } from '../../proto/statements.ts'
-import { readAuditorStatement } from '../shared/authorization.ts'
+import { readAuditorStatement, statementFromJson } from '../shared/authorization.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
 import { factsOf, staticRefusal } from './check.ts'
@@ -14,7 +14,9 @@ import type { AuditorHome, Change, Context } from './context.ts'
 import { totalOf } from './exposure.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
+import { wholeShareOf } from './settlement.ts'
 import type { Settling } from './settling.ts'
+import { transactionsOf } from './store.ts'
 
 interface LostPaymentParts {
   readonly queues: Queues
@@ -52,6 +54,10 @@ export function ownStatement<K extends 'authorization' | 'transfer'>(
   }
 }
 
+/** Checks no signature. Throws `malformed`. */
+const isApproval = (shown: unknown): boolean =>
+  shown !== undefined && statementFromJson('authorization', shown).statement.answer === 'approved'
+
 export class LostPayments {
   readonly #context: Context
   readonly #parts: LostPaymentParts
@@ -65,20 +71,46 @@ export class LostPayments {
    * Returns what happens to a payment that a lost store may have answered and whose vendor has not presented it again
    * yet; undefined for all others.
    */
-  find(digest: Digest, { payment, shown }: Presented): LostPayment | undefined {
+  find(digest: Digest, { payment, shown }: Presented, vendor: Certificate): LostPayment | undefined {
     const { authorizations, settling } = this.#parts
     const known = authorizations.known(digest)
     // the ledger or the bank has shown this
-    if (known?.statement.answer === 'approved')
-      return settling.isUnclaimed(digest)
-        ? { approval: known, isOpen: known.statement.block === 0 && this.#isUsable(payment) }
-        : undefined
+    if (known?.statement.answer === 'approved') {
+      if (!settling.isUnclaimed(digest)) return undefined
+      // a vendor that has delivered must not lose its claim, and one that only says so is not paid by that
+      if (!isApproval(shown?.authorization) && this.#isBait(known, payment, vendor))
+        return { approval: undefined, isOpen: false }
+      return { approval: known, isOpen: known.statement.block === 0 && this.#isUsable(payment) }
+    }
     if (known && known.statement.reason !== storeLost) return undefined
     const approval = ownStatement(this.#context.home, 'authorization', shown?.authorization, digest)
     if (approval?.statement.answer === 'approved') return { approval, isOpen: !known && this.#isUsable(payment) }
     return !known && payment.time <= this.#context.store.recoveredAt()
       ? { approval: undefined, isOpen: false }
       : undefined
+  }
+
+  /**
+   * Returns whether a payment counts as approved only on the word of a revoked key, and would cost its user less than its
+   * vendor. A thief can prepare any number of those with the same tokens, by a block or by transfers of nothing.
+   */
+  #isBait(
+    { statement: { payload, block } }: SignedAuthorization,
+    payment: PresentedPayment,
+    vendor: Certificate,
+  ): boolean {
+    const { home, money, store } = this.#context
+    const { transfer, shownUnder } = money.settlement(payload) ?? {}
+    const signer = transfer?.statement.signer ?? shownUnder
+    if (signer === undefined || !home.members.isRevoked(signer)) return false
+    const worth = totalOf(factsOf(payment, home.members).worth)
+    const isPaid =
+      transfer !== undefined &&
+      transfer.statement.amount >= wholeShareOf(worth, home.own.withholdingBp) &&
+      certifiedKeys(vendor).includes(toHex(transfer.statement.payee))
+    const decided = store.blockAnswer(toHex(payment.holder), block)
+    const verdict = decided && transactionsOf(decided).find(transaction => transaction.payload === payload)
+    return !isPaid && !verdict?.tokens.every(({ use }) => use === 'consumed')
   }
 
   /** Returns whether an approved payment may go into a block. */

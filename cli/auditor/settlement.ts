@@ -56,3 +56,7 @@ export function blockBooks(settled: readonly DecidedPayment[]): BlockBooks {
   }
   return books
 }
+
+/** Returns the whole minor units of a payment's worth that are its vendor's. `settlePayment` never transfers less. */
+export const wholeShareOf = (worth: bigint, withholdingBp: number): bigint =>
+  (worth * BigInt(10_000 - withholdingBp)) / 10_000n

@@ -12,7 +12,14 @@ import { type BankExposure, isBanksFault, type Worth } from './exposure.ts'
 import type { BlockOf, MoneyStore, OpenRedemption, Settlement, VendorShare } from './money-store.ts'
 import { blockRisk } from './risk.ts'
 import type { OpenPayment } from './rules.ts'
-import { blockBooks, type DecidedPayment, emptyTotals, settlePayment, type VendorTotals } from './settlement.ts'
+import {
+  blockBooks,
+  type DecidedPayment,
+  emptyTotals,
+  settlePayment,
+  type VendorTotals,
+  wholeShareOf,
+} from './settlement.ts'
 import { bookedOf, type TakenPayment } from './store.ts'
 
 /** Accepts orders for banks once they are on disk. */
@@ -86,7 +93,7 @@ export class Settling {
     const { payload, vendor = '', vendorName = '', worth, transfer: shown, isPaid = false } = restored
     const { withholdingBp } = this.#context.home.own
     const before = this.#settlement(payload)
-    const whole = (worth * BigInt(10_000 - withholdingBp)) / 10_000n
+    const whole = wholeShareOf(worth, withholdingBp)
     const transfer =
       before?.transfer ?? shown ?? (vendor === '' || whole === 0n ? undefined : this.#sign(payload, vendor, whole))
     const amount = transfer?.statement.amount ?? 0n

@@ -24,6 +24,7 @@ import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { altered } from '../testing/homes.ts'
 import { run } from '../testing/in-process.ts'
 import { kept } from '../testing/stores.ts'
+import type { Auditor } from './auditor.ts'
 import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
 import { toldJson } from './operations.ts'
@@ -103,6 +104,32 @@ async function afterTheft(
   world.onClose(() => auditor.close())
   return { world, user, auditor }
 }
+
+/** A payment as a vendor presents it that says that it has delivered. */
+function withApproval(world: AuditorWorld, { context }: Auditor, user: TestUser, payment: PresentedPayment) {
+  const approval = context.store.payments.authorization(world.digest(payment))!
+  return { ...world.presented(user, payment), shown: { authorization: statementToJson(approval), transfer: undefined } }
+}
+
+it.for([
+  ['in no block', false, ['declined store_lost', 'declined store_lost']],
+  ['in a block, where only the first has cost its user anything', true, ['approved', 'declined store_lost']],
+] as const)(
+  'lets no vendor deliver for what a thief has had paid with nothing, %s',
+  async ([, isInBlock, expected]) => {
+    const payments: PresentedPayment[] = []
+    const { world, user, auditor } = await afterTheft({}, async (world, user, transfer) => {
+      payments.push(world.pay(user, user.tokens), world.pay(user, user.tokens))
+      if (isInBlock) decideBlock(world.net.ledger, user.identity.key, payments)
+      for (const payment of payments) await transfer(world.digest(payment))
+    })
+    for (const [at, payment] of payments.entries())
+      for (const _ of ['first', 'again'])
+        expect(said(await auditor.intake.present(world.presented(user, payment), world.vendor.certificate))).toBe(
+          expected[at],
+        )
+  },
+)
 
 it('blames no bank for tokens that the thief has made up, and reconciles after a transfer of nothing', async () => {
   const { auditor } = await afterTheft({}, (world, user, transfer) => {
@@ -350,11 +377,31 @@ it('freezes what it owes for forged tokens in a block that it had taken for a lo
 
   const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
   world.onClose(() => auditor.close())
-  const approval = await auditor.intake.present(world.presented(user, payment), world.vendor.certificate)
+  const approval = await auditor.intake.present(withApproval(world, auditor, user, payment), world.vendor.certificate)
   // the bank would take it from the vendor
   expect(toldJson(auditor, approval).transfer).toBeUndefined()
   await auditor.flush()
   expect(await auditor.frozen.list()).toMatchObject([{ amount: 1n, received: 0n }])
+})
+
+it('lets no vendor deliver for a payment whose transfer it would freeze', async () => {
+  const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(1)
+  const payments = [0, 1].map(time => world.pay(user, user.tokens, { time }))
+  decideBlock(world.net.ledger, user.identity.key, payments)
+  await until(() => robbed.blockAnswer(user.key, 1))
+  await robbed.close()
+
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
+  world.onClose(() => auditor.close())
+  const answers = payments.map(payment =>
+    auditor.intake.present(world.presented(user, payment), world.vendor.certificate),
+  )
+  expect((await Promise.all(answers)).map(said)).toEqual(['approved', 'declined store_lost'])
+  await auditor.flush()
+  expect([await auditor.frozen.list(), world.bank.account(toHex(world.vendor.key.publicKey)).balance]).toEqual([[], 1n])
 })
 
 it('tells its operator of a frozen transfer, and pays it when told to', async () => {
@@ -383,7 +430,10 @@ it.for([
     return transfer(world.digest(payment))
   })
   const presentation = signStatement({ ...world.presentation(payment).statement, auditor: 'auditor' }, world.vendor.key)
-  await auditor.intake.present({ ...world.presented(user, payment), presentation }, world.vendor.certificate)
+  await auditor.intake.present(
+    { ...withApproval(world, auditor, user, payment), presentation },
+    world.vendor.certificate,
+  )
   await auditor.flush()
   expect(auditor.context.store.block(user.key, 1)).toBeUndefined()
 })
