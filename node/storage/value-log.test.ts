@@ -109,3 +109,13 @@ test('a logged value is not read to tell that it is there', () =>
     expect(found).toEqual([true, true, false])
     expect(read).not.toHaveBeenCalled()
   }))
+
+test('a batch of any size goes into chunks that a start can verify', () =>
+  withTempFolder(async folder => {
+    const log = new ValueLog(folder)
+    onTestFinished(() => log.close())
+    const values = [new Uint8Array(2 ** 26), Uint8Array.of(1, 2, 3)]
+    const pointers = await log.append(values)
+    expect(log.length).toBe(2 ** 26 + 3 + 2 * 8)
+    expect(log.read(pointers[1]!)).toEqual(values[1])
+  }))

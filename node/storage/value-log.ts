@@ -2,7 +2,7 @@
 // WiscKey, FAST 2016). Inside LevelDB, every compaction would read and write them again.
 //
 //   file      chunk*
-//   chunk     value*, their length (4), CRC-32 of all that (4); one for each batch
+//   chunk     value*, their length (4), CRC-32 of all that (4); one for each batch, or more for a large one
 //   pointer   offset (6), length (4), CRC-32 of the value (4)
 //
 // A chunk is synced before the batch that points into it, and that batch also stores the file's new length. Whatever
@@ -16,8 +16,10 @@ import { corruptFile } from './errors.ts'
 export const valueLogName = 'VALUES'
 export const pointerBytes = 14
 const trailerBytes = 8
-/** Far above any batch. A damaged length must not make us read gigabytes. */
+/** A damaged length must not make us read gigabytes. */
 const chunkBytesMax = 2 ** 30
+/** A chunk ends once it is this long. A batch has no limit: it may commit any number of blocks. */
+const fullChunkBytes = 2 ** 26
 
 export class ValueLog {
   readonly #folder: string
@@ -78,6 +80,15 @@ export class ValueLog {
 
   /** Appends values and syncs them. Returns a pointer for each. Calls must not overlap. */
   async append(values: readonly Uint8Array[]): Promise<Uint8Array[]> {
+    const pointers: Uint8Array[][] = []
+    for (let from = 0, to = 0; from < values.length; from = to) {
+      for (let bytes = 0; to < values.length && bytes < fullChunkBytes; to++) bytes += values[to]!.length
+      pointers.push(await this.#appendChunk(values.slice(from, to)))
+    }
+    return pointers.flat()
+  }
+
+  async #appendChunk(values: readonly Uint8Array[]): Promise<Uint8Array[]> {
     const bytes = values.reduce((sum, { length }) => sum + length, trailerBytes)
     if (bytes > this.#spare.length) this.#spare = Buffer.allocUnsafe(bytes)
     const chunk = this.#spare.subarray(0, bytes)
