@@ -66,13 +66,13 @@ function addDeposit(bank: Command): void {
     .examples('mupib bank deposit alice 5000', 'mupib bank deposit alice 5000 --reference "transfer of 12 March"')
     .does(async (output, user: string, amount: string, options: { reference?: string }) => {
       const { accountOf } = await argumentsModule()
-      const account = accountOf(output.dir, user)
       // the service would answer with the pattern of its schema
       parseAmount(amount)
       const reference = options.reference ?? randomUUID()
       const again = options.reference === undefined ? `--reference ${reference}` : 'the same reference'
       const hint = () => `it may be booked all the same: repeat it with ${again}`
       await withBank(output, async operations => {
+        const account = await accountOf(operations, output.dir, user)
         const deposited = await underWay(output, hint, () => operations.deposit(account, amount, reference))
         output.result(
           { ...deposited.account, reference },
@@ -93,10 +93,9 @@ function addStatement(bank: Command): void {
         argumentsModule(),
         import('./json.ts'),
       ])
-      const account = user === undefined ? undefined : accountOf(output.dir, user)
       await withBank(output, async operations => {
-        if (account !== undefined) {
-          const statement = await operations.statement(account)
+        if (user !== undefined) {
+          const statement = await operations.statement(await accountOf(operations, output.dir, user))
           if (options.csv === true) process.stdout.write(statementToCsv(statement))
           else output.result(statement, statementText)
           return

@@ -8,6 +8,7 @@ import { isName } from '../../proto/records.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import { partyConfigFile, readOwnCertificate } from '../shared/actor-home.ts'
 import { besideFile, parseJsonFile, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
+import type { BankOperations } from './operations.ts'
 
 /** Folders with parties that have an account; auditors are at the top of the network's folder. */
 const partyFolders = ['users', 'vendors'] as const
@@ -23,6 +24,14 @@ function networkDir(dir: string): string {
  * `bad_input`.
  */
 export function certificateOf(dir: string, party: string): Certificate {
+  const file = certificateFileOf(dir, party)
+  if (file !== undefined) return readOwnCertificate(file)
+  throw new MupibError('bad_input', `"${party}" is neither a party of this network nor a certificate file`, {
+    hint: 'give the name of a folder in users/ or vendors/, the name of an auditor, or a file in PEM',
+  })
+}
+
+function certificateFileOf(dir: string, party: string): string | undefined {
   const network = networkDir(dir)
   const folders = isName(party)
     ? [join(network, party), ...partyFolders.map(folder => join(network, folder, party))]
@@ -32,17 +41,30 @@ export function certificateOf(dir: string, party: string): Certificate {
     throw new MupibError('bad_input', `"${party}" is the name of ${found.length} parties`, {
       hint: `say which: ${partyFolders.map(folder => `${folder}/${party}`).join(' or ')}`,
     })
-  if (found[0] !== undefined) return readOwnCertificate(found[0])
-  if (statOf(party)?.isFile() === true) return readOwnCertificate(party)
-  throw new MupibError('bad_input', `"${party}" is neither a party of this network nor a certificate file`, {
-    hint: 'give the name of a folder in users/ or vendors/, the name of an auditor, or a file in PEM',
-  })
+  return found[0] ?? (statOf(party)?.isFile() === true ? party : undefined)
 }
 
-/** Returns the key of a party's account in hex, given directly or as for `certificateOf`. */
-export function accountOf(dir: string, party: string): string {
-  if (/^[0-9a-fA-F]{64}$/.test(party)) return toHex(parsePublicKey(party, 'the account'))
-  return toHex(certificateOf(dir, party).facts.publicKey)
+const isKey = (party: string): boolean => /^[0-9a-fA-F]{64}$/.test(party)
+
+/** Returns a party's key in hex, given directly or as for `certificateOf`. */
+export function keyOf(dir: string, party: string): string {
+  return toHex(isKey(party) ? parsePublicKey(party, 'the account') : certificateOf(dir, party).facts.publicKey)
+}
+
+/**
+ * Returns the account that a party uses now, unless a key is given. Only the bank knows it: the party's folder may be
+ * elsewhere or hold a former key, and an auditor keeps the account of its first one. Throws `bad_input`.
+ */
+export async function accountOf(bank: BankOperations, dir: string, party: string): Promise<string> {
+  if (isKey(party)) return keyOf(dir, party)
+  const hasNoFolder = isName(party) && certificateFileOf(dir, party) === undefined
+  const { name, role } = hasNoFolder ? { name: party, role: undefined } : certificateOf(dir, party)
+  const found = (await bank.accounts(name)).accounts.filter(account => account.role === (role ?? account.role))
+  if (found.length > 1)
+    throw new MupibError('bad_input', `"${party}" is the name of ${found.length} parties`, {
+      hint: 'give the key: mupib bank accounts --json',
+    })
+  return found[0]?.key ?? keyOf(dir, party)
 }
 
 /** A number given as text. Throws `usage`. */

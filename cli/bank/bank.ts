@@ -26,7 +26,7 @@ import type { GivenBack } from '../shared/payment.ts'
 import { reachLedger } from '../shared/reach-ledger.ts'
 import { nextInSequence, type OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
-import { type Account, type Redemption, referenceBytesMax, type Starts } from './account-store.ts'
+import { type Account, partyRoles, type Redemption, referenceBytesMax, type Starts } from './account-store.ts'
 import { type AccountId, depositEvent } from './accounts.ts'
 import type { OpeningRequest } from './channel-rules.ts'
 import { Channels } from './channels.ts'
@@ -39,7 +39,7 @@ import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
 import { type GivenUp, type Redeemed, type Redeemer, Redemptions } from './redemption.ts'
-import { type ReputationEvidence, Reputations } from './reputation.ts'
+import { isFormerKey, type ReputationEvidence, Reputations } from './reputation.ts'
 import type { Reputation } from './reputation-store.ts'
 import { type Returned, Returns } from './returns.ts'
 import { orderBytes } from './rules.ts'
@@ -238,15 +238,6 @@ export class Bank {
     return this.#context.accounts.accountOf(certificate)
   }
 
-  /** Returns the account that an operator means by a key: an auditor keeps the one of its first key. */
-  accountWith(key: AccountId): AccountId {
-    if (this.#context.accounts.account(key)) return key
-    const auditor = this.home.members
-      .all('auditor')
-      .find(({ certificates }) => certificates.some(({ publicKey }) => toHex(publicKey) === key))
-    return (auditor && this.#context.accounts.accountNamed('auditor', auditor.name)) ?? key
-  }
-
   /** Throws `no_account`. */
   account(key: AccountId): AccountWithBalance {
     const account = this.#context.accounts.account(key)
@@ -257,6 +248,21 @@ export class Bank {
   async accounts(): Promise<AccountWithBalance[]> {
     const accounts = await this.#context.accounts.accounts()
     return accounts.map(account => ({ ...account, balance: this.#context.accounts.balanceOf(account.key)! }))
+  }
+
+  /** Returns the accounts that the parties of this name use now: one for each role at most. */
+  accountsNamed(name: string): AccountWithBalance[] {
+    return partyRoles
+      .flatMap(role => this.#context.accounts.accountNamed(role, name) ?? [])
+      .map(key => this.account(key))
+  }
+
+  /** Throws `certificate_dead` for an operator's new order whose tokens nobody could spend or return. */
+  checkHolder(key: AccountId, order = ''): void {
+    if (isFormerKey(this.#context, key) && !(order && this.#context.tokens.order(key, order)))
+      throw new MupibError('certificate_dead', 'this key was revoked or replaced, so its tokens would be lost', {
+        hint: 'name the new certificate',
+      })
   }
 
   /** Books a deposit, once for each reference. Throws `no_account`, `too_large`, `conflict`, `bad_input`. */

@@ -66,6 +66,16 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     const file = path.join(net.dir, 'answers.json')
     fs.writeFileSync(file, JSON.stringify({ answers: [answer] }))
     expect(await run('redeem', file)).toMatchObject({ results: [{ tokens: 4, state: 'redeemed' }], balance: '4' })
+    // by name, the bank finds the account that is in use, wherever the wallet is
+    const former = await write('users/bob', 'user')
+    await run('open', 'bob')
+    const { certificate } = await identify(net, 'user', 'bob', userKey('new'), [toHex(former.publicKey)])
+    fs.writeFileSync(path.join(net.dir, 'new.pem'), certificateToPem(certificate))
+    const { key } = await run<{ key: string }>('open', path.join(net.dir, 'new.pem'))
+    expect(await run('deposit', 'bob', '3')).toMatchObject({ key, balance: '3' })
+    expect((await mupib('bank', 'issue', 'bob', '--count', '1', '--dir', net.dir)).errors).toContain('certificate_dead')
+    fs.rmSync(path.join(net.dir, 'users', 'bob'), { recursive: true })
+    expect(await run('statement', 'bob')).toEqual(await run('statement', key))
     child.kill('SIGTERM')
     expect(await once(child, 'exit')).toEqual([0, null])
     // no service is running, so the command opens the store itself
@@ -73,7 +83,7 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
       /^entry,.*\r\n1,.*,deposit,cash,50,50\r\n2,.*,issue,.*,-4,46\r\n$/,
     )
     expect(await run('books')).toMatchObject({
-      own: { cash: '-50', tokens: '0', expired: '0' },
+      own: { cash: '-53', tokens: '0', expired: '0' },
       check: { sum: '0', holds: true },
     })
     const { output } = await mupib('bank', 'accounts', '--dir', net.dir, '--quiet', '--no-json')

@@ -1,6 +1,7 @@
 // The commands `bank …`. They call the running service, or do the work here if none is running.
 import { randomBytes } from 'node:crypto'
 import { limits } from '../../proto/limits.ts'
+import { exitCodes } from '../shared/errors.ts'
 import { underWay } from '../shared/interrupt.ts'
 import { type Output, pairs, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
@@ -54,10 +55,10 @@ function addIssue(bank: Command): void {
       'mupib bank issue 5d1e…(64 hex characters) --count 100 --publish > tokens.json',
     )
     .does(async (output, user: string, options: { count: number; order?: string; publish?: boolean }) => {
-      const { accountOf } = await argumentsModule()
+      const { keyOf } = await argumentsModule()
       // named here, because a call that is sent again has a new nonce
       const { count, order = randomBytes(16).toString('hex') } = options
-      const request = { holder: accountOf(output.dir, user), count, order }
+      const request = { holder: keyOf(output.dir, user), count, order }
       const hint = () => `they may be issued all the same: repeat it with --order ${order}`
       await withBank(output, async operations => {
         if (options.publish === true) {
@@ -92,8 +93,8 @@ function addPublish(bank: Command): void {
     .option('--holder <user>', 'only those of this user or public key')
     .examples('mupib bank tokens 12 --json > tokens.json')
     .does(async (output, publication: string, options: { holder?: string }) => {
-      const { accountOf, numberOf } = await argumentsModule()
-      const holder = options.holder === undefined ? undefined : accountOf(output.dir, options.holder)
+      const { keyOf, numberOf } = await argumentsModule()
+      const holder = options.holder === undefined ? undefined : keyOf(output.dir, options.holder)
       await withBank(output, async operations => {
         const handed = await operations.tokens(numberOf(publication, 'publication'), holder)
         output.result(handed, ({ tokens }) => `${(tokens as unknown[]).length} tokens; --json prints them`)
@@ -120,6 +121,7 @@ function addReturn(bank: Command): void {
           ])
           return `${lines}\n${refundedTokens} of ${rows.length} taken back; the account holds ${balance}`
         })
+        if (Number(back.refundedTokens) < (back.tokens as unknown[]).length) process.exitCode = exitCodes.refused
       })
     })
 }

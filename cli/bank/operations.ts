@@ -32,12 +32,11 @@ interface IssueJson {
 /** What the service and the commands offer, as JSON. */
 export type BankOperations = ReturnType<typeof bankOperations>
 
-/** Bytes as people write them. Throws `malformed`. */
-const orderOf = ({ holder, count, order }: IssueJson) => ({
-  holder: bytesOfHex(holder),
-  count,
-  ...(order === undefined ? {} : { order }),
-})
+/** Reads an operator's order. Throws `malformed`, `certificate_dead`. */
+function orderOf(bank: Bank, { holder, count, order }: IssueJson) {
+  bank.checkHolder(holder, order)
+  return { holder: bytesOfHex(holder), count, ...(order === undefined ? {} : { order }) }
+}
 
 /** Creates the operations on a bank that runs in this process. */
 export function bankOperations(bank: Bank, checks: CertificateChecks) {
@@ -47,13 +46,15 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
       const checked = checks.check(certificateBytes(certificate), partyRoles, Date.now())
       return { account: accountToJson(await bank.openAccount(checked)) }
     },
-    accounts: async () => ({ accounts: (await bank.accounts()).map(accountToJson) }),
-    deposit: async (account: string, amount: string, reference: string) => ({
-      account: accountToJson(await bank.deposit(bank.accountWith(account), parseAmount(amount), reference)),
+    accounts: async (name?: string) => ({
+      accounts: (name === undefined ? await bank.accounts() : bank.accountsNamed(name)).map(accountToJson),
     }),
-    issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(request))), published: false }),
+    deposit: async (account: string, amount: string, reference: string) => ({
+      account: accountToJson(await bank.deposit(account, parseAmount(amount), reference)),
+    }),
+    issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(bank, request))), published: false }),
     async issueFinal(request: IssueJson): Promise<Json> {
-      const handed = await bank.issueFinal(orderOf(request))
+      const handed = await bank.issueFinal(orderOf(bank, request))
       return { order: handed.order, ...handedOutToJson(handed) }
     },
     publish: async () => ({ published: await bank.publish() }),
@@ -63,10 +64,8 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
-    statement: (key: string) => {
-      const account = bank.accountWith(key)
-      return wholeStatement(async after => statementToJson(bank.account(account), await bank.statement(account, after)))
-    },
+    statement: (account: string) =>
+      wholeStatement(async after => statementToJson(bank.account(account), await bank.statement(account, after))),
     books: async () => plain(booksToJson(await bank.books())),
     proof: async (publication: number) => proofJson(bank.proof(publication)),
     status: async () => plain(bank.status()),
@@ -77,7 +76,7 @@ function remoteBank(home: BankHome, base: string): BankOperations {
   const call = ownService(identityOf(home), base)
   return {
     open: certificate => call('POST', '/accounts', { certificate }),
-    accounts: () => call('GET', '/accounts'),
+    accounts: name => call('GET', name === undefined ? '/accounts' : `/accounts?name=${name}`),
     deposit: (account, amount, reference) => call('POST', '/deposits', { account, amount, reference }),
     issue: request => call('POST', '/issue?publish=0', request),
     issueFinal: request => call('POST', '/issue', request),

@@ -130,7 +130,9 @@ export const bankSchemas = {
   openAccount: route('opens an account for the party of a certificate', object({ account }), {
     body: object({ certificate: { type: 'string', maxLength: 8_192, description: 'base64 of its DER' } }),
   }),
-  accounts: route('all accounts', object({ accounts: list(account) })),
+  accounts: route('all accounts, or those in use under a name', object({ accounts: list(account) }), {
+    querystring: object({}, { name: text }),
+  }),
   account: route('the own account', account),
   deposit: route('books money that came in, once for each reference', object({ account }), {
     body: object({

@@ -8,7 +8,7 @@ import { createAmount } from '../../proto/money.ts'
 import { signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Admission } from '../shared/admission.ts'
-import { CertificateChecks, type Identity } from '../shared/identity.ts'
+import type { Identity } from '../shared/identity.ts'
 import { paymentDigest, returnToJson } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { signRequest } from '../shared/signed-http.ts'
@@ -16,7 +16,6 @@ import { admit, decideBlock, identify } from '../testing/bank.ts'
 import { keyText, order, ServedBank } from '../testing/bank-service.ts'
 import { payWith, returnWith, userKey } from '../testing/homes.ts'
 import { statementRowsMax } from './json.ts'
-import { bankOperations } from './operations.ts'
 import { createTrustPolicy, type IssuePolicy, openPolicy } from './policy.ts'
 
 let served: ServedBank
@@ -336,10 +335,5 @@ describe('redemption and transfers', () => {
       results: [{ state: 'paid' }, { state: 'paid' }],
       balance: balanceBefore.balance,
     })
-    // its operator finds the account by the present key
-    const operations = bankOperations(served.bank, new CertificateChecks(served.bank.home.roots))
-    const key = keyText(served.auditor)
-    expect(await operations.deposit(keyText(third), '1', 'by the new key')).toMatchObject({ account: { key } })
-    expect(await operations.statement(keyText(third))).toEqual(await operations.statement(key))
   })
 })

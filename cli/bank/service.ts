@@ -106,7 +106,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   server.get<{ Params: { key: string }; Querystring: StatementQuery }>(
     '/statement/:key',
     { schema: statementOf },
-    (request, reply) => sendStatement(reply, request.query, bank, bank.accountWith(request.params.key)),
+    (request, reply) => sendStatement(reply, request.query, bank, request.params.key),
   )
   server.post<{ Body: { order: string; count: number } }>(
     '/withdrawals',
@@ -195,7 +195,9 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, 
   server.post<{ Body: { certificate: string } }>('/accounts', { schema: openAccount }, request =>
     operations.open(request.body.certificate),
   )
-  server.get('/accounts', { ...operatorScan, schema: accounts }, () => operations.accounts())
+  server.get<{ Querystring: { name?: string } }>('/accounts', { ...operatorScan, schema: accounts }, request =>
+    operations.accounts(request.query.name),
+  )
   server.post<{ Body: { account: string; amount: string; reference: string } }>(
     '/deposits',
     { schema: deposit },
