@@ -21,6 +21,7 @@ import { createServer } from './shared/server.ts'
 import { auditBooks } from './testing/audit.ts'
 import { endMember, identify, openAccount } from './testing/bank.ts'
 import { keepCopy, restoreCopy, userKey, writeHome } from './testing/homes.ts'
+import { run } from './testing/in-process.ts'
 import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 import { backUp, restoreWallet } from './wallet/operations.ts'
 import { beginReturns } from './wallet/returns.ts'
@@ -95,6 +96,9 @@ describe('a wallet that names another bank (U8)', () => {
     wallet = await moved(wallet, 'bank-2')
     await wallet.recover()
     expect(wallet.balance()).toMatchObject({ open: 0, tokens: 0, ofOtherBanks: 6 })
+    await wallet.close()
+    const returned = await run('user', 'return', '--all', '--no-json', '--dir', wallet.home.dir)
+    expect(returned).toMatchObject({ exitCode: 1, output: expect.stringContaining('left in tokens of bank:') })
     wallet = await moved(wallet, 'bank')
     expect([money(world.bank, 'alice'), money(second, 'alice'), wallet.balance().tokens]).toEqual([994n, 1_000n, 6])
   })

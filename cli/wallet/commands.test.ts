@@ -218,6 +218,7 @@ it('pay and return say how it went, also by their exit codes', async () => {
   expect(await pay()).toMatch(/^1 rejected: tea .* \(invalid_tokens\); the tokens are free again/)
   till.take = () => Promise.reject(new MupibError('timeout', 'too slow'))
   expect(await pay()).toMatch(/^3 not known yet: tea .* \(too slow\)/)
+  expect(await user('recover')).toMatch(/^1 entry.*payment +open/s)
   expect(await user('return', '--all', '--count', '1')).toMatch(/^2 .*how many\?/)
   decideBlock(world.net.ledger, wallet.home.key, [payWith(wallet.home.network, wallet.home.key, spent)])
   expect(await user('return', '--count', '1')).toMatch(/^1 entry/)

@@ -178,6 +178,17 @@ const outcomeTable = (rows: readonly Record<string, unknown>[], ifEmpty = 'nothi
 /** The tokens of a claim are spent. */
 const holdsMoney = (open: Entry): boolean => open.kind !== 'payment' || open.state === 'open'
 
+/** Says where money is left in a wallet that has returned all that it could; empty if none is. */
+function moneyLeftIn({ book, home: { members, own } }: Wallet): string {
+  if (book.openEntries.some(holdsMoney) || book.tokensIn('unchecked').length > 0)
+    return '\nmoney is left in what is open or unchecked: mupib user recover'
+  const alive = [...book.tokens.values()].filter(({ group }) => group.expiry > Date.now())
+  const other = alive
+    .map(({ group }) => members.bankOf(group.bank)?.name ?? own.bank)
+    .find(bank => bank !== own.bank && !members.hasEnded('bank', bank))
+  return other ? `\nmoney is left in tokens of ${other}: name that bank in config.json, and repeat this` : ''
+}
+
 function addReturn(user: Command): void {
   chosen(user.command('return').description('give free tokens back to the bank, which refunds them'))
     .option('--count <n>', 'how many; those first that run out first', wholeNumber(1))
@@ -200,14 +211,12 @@ function addReturn(user: Command): void {
           : wallet.returnTokens(options.count, options.anyway))
         const rows = await Promise.all(outcomes.map(outcomeJson))
         // whoever empties a wallet before its key is revoked must not take this for done
-        const { book } = wallet
-        const hasLeft = options.all && (book.openEntries.some(holdsMoney) || book.tokensIn('unchecked').length > 0)
-        const note = hasLeft ? '\nmoney is left in what is open or unchecked: mupib user recover' : ''
+        const note = options.all ? moneyLeftIn(wallet) : ''
         output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free') + note)
         const problem = outcomes.find(outcome => outcome.problem)?.problem
         const { isShortReturn } = await entriesModule()
         if (problem) process.exitCode = exitCodeOf(problem)
-        else if (hasLeft || outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
+        else if (note || outcomes.some(({ entry }) => isShortReturn(entry))) process.exitCode = exitCodes.refused
       }),
     )
 }
@@ -231,7 +240,7 @@ function addRecover(user: Command): void {
         )
         const { isShortReturn } = await entriesModule()
         const hasFailed = ({ entry, problem }: Outcome) =>
-          entry.kind !== 'payment' && (problem || (entry.kind === 'return' && isShortReturn(entry)))
+          entry.kind === 'payment' ? holdsMoney(entry) : problem || (entry.kind === 'return' && isShortReturn(entry))
         if (problem || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
       }),
     )
