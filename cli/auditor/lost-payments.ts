@@ -14,9 +14,9 @@ import type { AuditorHome, Change, Context } from './context.ts'
 import { totalOf } from './exposure.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
-import { wholeShareOf } from './settlement.ts'
+import { paysShare } from './settlement.ts'
 import type { Settling } from './settling.ts'
-import { transactionsOf } from './store.ts'
+import { signedOf } from './store.ts'
 
 interface LostPaymentParts {
   readonly queues: Queues
@@ -106,10 +106,11 @@ export class LostPayments {
     const worth = totalOf(factsOf(payment, home.members).worth)
     const isPaid =
       transfer !== undefined &&
-      transfer.statement.amount >= wholeShareOf(worth, home.own.withholdingBp) &&
+      paysShare(transfer.statement.amount, worth, home.own.withholdingBp) &&
       certifiedKeys(vendor).includes(toHex(transfer.statement.payee))
     const decided = store.blockAnswer(toHex(payment.holder), block)
-    const verdict = decided && transactionsOf(decided).find(transaction => transaction.payload === payload)
+    // an unsigned copy consumes the tokens, too, but they can be spent again
+    const verdict = decided && signedOf(decided).find(transaction => transaction.payload === payload)
     return !isPaid && !verdict?.tokens.every(({ use }) => use === 'consumed')
   }
 

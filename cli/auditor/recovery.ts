@@ -17,6 +17,7 @@ import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
+import { paysShare } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import type { AuditorStore, KeptOpenPayment, LostBlock, TakenPayment } from './store.ts'
 
@@ -256,16 +257,18 @@ function takeUpTransfer(
  * Forgets payments that an old copy holds outside blocks: the lost store may have answered them since, just like later
  * ones. Those that were paid for stay, and are queued.
  */
-async function forgetWaiting({ store }: Context, parts: RecoveryParts, paid: Paid): Promise<Change[]> {
+async function forgetWaiting({ store, home }: Context, parts: RecoveryParts, paid: Paid): Promise<Change[]> {
   const changes: Change[] = []
   for (const user of await store.users()) {
     const inBlock = store.block(user, store.user(user)!.last.number + 1)?.sequences ?? []
     for (const { sequence, digest, payment } of await store.openPayments(user)) {
       if (inBlock.includes(sequence) || isDecided(store, digest)) continue
       const transfer = paid.get(digest)
-      // a thief of the key can have anybody paid
-      if (transfer && bytesEqual(transfer.statement.payee, payment.vendor))
-        changes.push(...takeUpTransfer(parts, transfer, payment))
+      // a thief of the key can have anybody paid, and with nothing
+      const isPaid = ({ payee, amount, signer }: Transfer): boolean =>
+        bytesEqual(payee, payment.vendor) &&
+        (!home.members.isRevoked(signer) || paysShare(amount, payment.worth, home.own.withholdingBp))
+      if (transfer && isPaid(transfer.statement)) changes.push(...takeUpTransfer(parts, transfer, payment))
       else
         changes.push({ operations: [store.dropOpenPayment(user, sequence), store.payments.dropAuthorization(digest)] })
     }

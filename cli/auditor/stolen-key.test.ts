@@ -11,6 +11,7 @@ import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { statementToText } from '../shared/authorization.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
@@ -85,6 +86,15 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
 })
 
+function transferNothing(
+  world: AuditorWorld,
+  { network, fingerprint: signer, key, certificate }: AuditorHome,
+  payload: string,
+) {
+  const order = { network, signer, payload, time: Date.now(), bank: 'bank', payee: world.vendor.key.publicKey }
+  return world.bank.transfer([signStatement({ kind: 'transfer', ...order, amount: 0n }, key)], certificate)
+}
+
 /** Starts an auditor and a user, then lets a thief act with the auditor's key, and recovers with another. */
 async function afterTheft(
   own: Record<string, unknown>,
@@ -95,14 +105,10 @@ async function afterTheft(
   const robbed = await world.auditor({ withholding: 0, ...own }, store)
   const user = await world.user(2)
   await robbed.close()
-  const { network, fingerprint: signer, key, certificate } = robbed.home
-  await steal(world, user, payload => {
-    const order = { network, signer, payload, time: Date.now(), bank: 'bank', payee: world.vendor.key.publicKey }
-    return world.bank.transfer([signStatement({ kind: 'transfer', ...order, amount: 0n }, key)], certificate)
-  })
+  await steal(world, user, payload => transferNothing(world, robbed.home, payload))
   const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
   world.onClose(() => auditor.close())
-  return { world, user, auditor }
+  return { world, user, auditor, store }
 }
 
 /** A payment as a vendor presents it that says that it has delivered. */
@@ -112,24 +118,65 @@ function withApproval(world: AuditorWorld, { context }: Auditor, user: TestUser,
 }
 
 it.for([
-  ['in no block', false, ['declined store_lost', 'declined store_lost']],
-  ['in a block, where only the first has cost its user anything', true, ['approved', 'declined store_lost']],
-] as const)(
-  'lets no vendor deliver for what a thief has had paid with nothing, %s',
-  async ([, isInBlock, expected]) => {
-    const payments: PresentedPayment[] = []
-    const { world, user, auditor } = await afterTheft({}, async (world, user, transfer) => {
-      payments.push(world.pay(user, user.tokens), world.pay(user, user.tokens))
-      if (isInBlock) decideBlock(world.net.ledger, user.identity.key, payments)
-      for (const payment of payments) await transfer(world.digest(payment))
-    })
-    for (const [at, payment] of payments.entries())
-      for (const _ of ['first', 'again'])
-        expect(said(await auditor.intake.present(world.presented(user, payment), world.vendor.certificate))).toBe(
-          expected[at],
-        )
-  },
-)
+  ['in no block', 'none', ['declined store_lost', 'declined store_lost']],
+  ['in a block, where only the first has cost its user anything', 'signed', ['approved', 'declined store_lost']],
+  ['behind unsigned copies, which consume its tokens each time', 'twice', ['approved', 'declined store_lost']],
+] as const)('lets no vendor deliver for what a thief has had paid with nothing, %s', async ([, block, expected]) => {
+  const payments: PresentedPayment[] = []
+  const { world, user, auditor } = await afterTheft({ withholding: 2_000 }, async (world, user, transfer) => {
+    // so small that the vendor's share of each rounds to nothing
+    payments.push(...[0, 1].map(() => world.pay(user, user.tokens.slice(0, 1))))
+    const unsigned = block === 'twice' ? payments.map(one => ({ ...one, signature: new Uint8Array(64) })) : []
+    if (block !== 'none') decideBlock(world.net.ledger, user.identity.key, [...unsigned, ...payments])
+    for (const payment of payments) await transfer(world.digest(payment))
+  })
+  for (const _ of ['first', 'again']) expect(await answersTo(world, auditor, user, payments)).toEqual(expected)
+})
+
+async function answersTo(
+  world: AuditorWorld,
+  { intake }: Auditor,
+  user: TestUser,
+  payments: readonly PresentedPayment[],
+) {
+  const answers = payments.map(payment => intake.present(world.presented(user, payment), world.vendor.certificate))
+  return (await Promise.all(answers)).map(said)
+}
+
+it('reconciles after it has taken back such an approval, and is not stopped by whoever shows it', async () => {
+  let payment!: PresentedPayment
+  const { world, user, auditor, store } = await afterTheft({}, (world, user, transfer) => {
+    payment = world.pay(user, user.tokens)
+    return transfer(world.digest(payment))
+  })
+  // as a long recovery dates it
+  const { statement } = await auditor.intake.inquire(payment, user.identity.certificate)
+  const approval = signStatement({ ...statement, time: auditor.context.store.recoveredAt() + 1 }, auditor.home.key)
+  expect(await answersTo(world, auditor, user, [payment])).toEqual(['declined store_lost'])
+  const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor))
+  expect(checks.filter(({ holds }) => !holds)).toEqual([])
+  await auditor.close()
+  const restarted = await world.auditorAt(auditor.home, store)
+  world.onClose(() => restarted.close())
+  await restarted.storeCheck.hear('vendor-1', statementToText(approval))
+})
+
+it('approves no held payment because a thief has had it paid with nothing', async () => {
+  const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ trust: { w0: 2 } }, store)
+  const user = await world.user(2)
+  for (const validator of world.net.validators) validator.script = frame => frame.type === 'submit'
+  const [inBlock, held] = [world.pay(user, user.tokens), world.pay(user, user.tokens)]
+  expect(await answersTo(world, robbed, user, [inBlock, held])).toEqual(['pending', 'pending'])
+  await robbed.close()
+  for (const validator of world.net.validators) validator.script = undefined
+  await transferNothing(world, robbed.home, world.digest(held))
+
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
+  world.onClose(() => auditor.close())
+  expect(await answersTo(world, auditor, user, [held])).toEqual(['declined store_lost'])
+})
 
 it('blames no bank for tokens that the thief has made up, and reconciles after a transfer of nothing', async () => {
   const { auditor } = await afterTheft({}, (world, user, transfer) => {
@@ -396,10 +443,7 @@ it('lets no vendor deliver for a payment whose transfer it would freeze', async 
 
   const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
   world.onClose(() => auditor.close())
-  const answers = payments.map(payment =>
-    auditor.intake.present(world.presented(user, payment), world.vendor.certificate),
-  )
-  expect((await Promise.all(answers)).map(said)).toEqual(['approved', 'declined store_lost'])
+  expect(await answersTo(world, auditor, user, payments)).toEqual(['approved', 'declined store_lost'])
   await auditor.flush()
   expect([await auditor.frozen.list(), world.bank.account(toHex(world.vendor.key.publicKey)).balance]).toEqual([[], 1n])
 })

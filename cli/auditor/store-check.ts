@@ -3,7 +3,7 @@
 // from starting, and is asked until it answers.
 import { createBackoff } from '../../node/p2p/backoff.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Transfer } from '../../proto/statements.ts'
+import { storeLost, type Transfer } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { statementFromJson, statementJsonOf } from '../shared/authorization.ts'
 import { toMupibError } from '../shared/errors.ts'
@@ -119,8 +119,10 @@ export class StoreCheck {
     // only what a recovery would cover counts, or the same authorization would stop the auditor again after it
     const isCovered = time > store.recoveredAt() && time <= Date.now() + home.genesis.timing.driftMs
     // a copy may hold as pending what was approved later, and may even have declined it since
-    const kept = store.payments.authorization(payload)?.statement.answer
-    const isKept = answer === 'approved' ? kept === answer : kept !== undefined
+    const { answer: kept, reason } = store.payments.authorization(payload)?.statement ?? {}
+    // the settlement stays if an approval is taken back because it rests on a revoked key
+    const isApproved = kept === 'approved' || (reason === storeLost && context.money.settlement(payload) !== undefined)
+    const isKept = answer === 'approved' ? isApproved : kept !== undefined
     if (!isCovered || isKept || !ownStatement(home, 'authorization', shown, payload)) return
     context.stopOn(await this.#noteBehind(`${vendor} holds an authorization of this auditor that its store lacks`))
     throw new MupibError('stopped', 'the auditor stops, because its store is an old copy')
