@@ -226,6 +226,15 @@ export class MoneyStore {
     return putNumber(actorKey(actorPrefixes.bankStart, Buffer.from(bank)), startedAt)
   }
 
+  /** Returns for how many revoked certificates of a bank all orders were repeated. */
+  bankRevocations(bank: string): number {
+    return numberAt(this.#database, actorKey(actorPrefixes.bankRevocations, Buffer.from(bank))) ?? 0
+  }
+
+  putBankRevocations(bank: string, count: number): WriteOp {
+    return putNumber(actorKey(actorPrefixes.bankRevocations, Buffer.from(bank)), count)
+  }
+
   /** Returns what banks paid for a block. */
   async redeemed(user: string, number: number): Promise<Redeemed[]> {
     const redeemed: Redeemed[] = []

@@ -349,23 +349,32 @@ export class Outbox implements Sender {
       // clocks may jump, so times do not tell which of two starts was the later one
       if (known !== startedAt && known !== expected)
         throw new MupibError('unreachable', `${peer.name} has started again since it was asked`)
-      if (known !== startedAt) await this.#repeatLost(peer, known, startedAt)
+      // whatever was confirmed before a revocation may have been a thief's word
+      const { home, money } = this.#context
+      const { certificates } = home.members.named('bank', peer.name)
+      const revoked = certificates.filter(({ fingerprint }) => home.members.isRevoked(fingerprint)).length
+      const isRobbed = revoked > money.bankRevocations(peer.name)
+      if (known !== startedAt || isRobbed)
+        await this.#repeatLost(peer, known, startedAt, isRobbed ? revoked : undefined)
       await this.#context.write([{ operations }])
     })
   }
 
   /**
    * Opens the orders again that a bank may have lost at its starts since the known one. It may claim a start with every
-   * reply, so it has to wait between two.
+   * reply, so it has to wait between two. With the number of its `revoked` certificates, opens all.
    */
-  async #repeatLost(peer: Peer, known: number, startedAt: number): Promise<void> {
+  async #repeatLost(peer: Peer, known: number, startedAt: number, revoked?: number): Promise<void> {
     const { money, log } = this.#context
     const bank = peer.name
-    const booksUpTo = timeIn(await signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`), 'booksUpTo')
+    const booksUpTo = revoked
+      ? 0
+      : timeIn(await signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`), 'booksUpTo')
     const restMs = (this.#restsUntil.get(bank) ?? 0) - performance.now()
     if (restMs > 0) await pause(restMs, undefined, { signal: this.#closing.signal })
     const begun = performance.now()
     const operations = [money.putBankStart(bank, startedAt)]
+    if (revoked) operations.push(money.putBankRevocations(bank, revoked))
     const transfers: OpenTransfer[] = []
     const redemptions: (readonly [number, OpenRedemption])[] = []
     // the bank would have refused the request if our clocks had differed by more

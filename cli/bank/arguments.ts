@@ -59,6 +59,8 @@ export async function accountOf(bank: BankOperations, dir: string, party: string
   if (isKey(party)) return keyOf(dir, party)
   const hasNoFolder = isName(party) && certificateFileOf(dir, party) === undefined
   const { name, role } = hasNoFolder ? { name: party, role: undefined } : certificateOf(dir, party)
+  // a file stands for its key: another person may have the same name
+  if (role !== 'auditor' && certificateFileOf(dir, party) === party) return keyOf(dir, party)
   const found = (await bank.accounts(name)).accounts.filter(account => account.role === (role ?? account.role))
   if (found.length > 1)
     throw new MupibError('bad_input', `"${party}" is the name of ${found.length} parties`, {

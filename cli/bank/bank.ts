@@ -13,6 +13,7 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { limits } from '../../proto/limits.ts'
 import type { Amount } from '../../proto/money.ts'
 import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
@@ -54,6 +55,9 @@ import {
 import { type BankRecords, type BankSequence, bankSequences, type Issued, type PaidOrder } from './store.ts'
 import { type TokenKnown, tokenStates } from './token-state.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './transfers.ts'
+
+/** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */
+const depositsMax = limits.amount / 2n
 
 /** What an auditor gets in addition to results. */
 interface SinceStart {
@@ -276,12 +280,16 @@ export class Bank {
         }),
       )
     return this.#bringIn(key, async () => {
-      if (!this.#context.accounts.account(key)) throw noAccountError(key)
+      const { accounts } = this.#context
+      if (!accounts.account(key)) throw noAccountError(key)
+      // the first attempt may have gone to a key that was replaced since
+      const first = accounts.entryOf('deposit', '', reference)?.postings[1]?.account
+      const to = first !== undefined && accounts.heirOf(first) === key ? first : key
       const draft = this.#context.draft()
-      const { outcome } = draft.post(depositEvent({ reference, time: Date.now(), amount }, key))
+      const { outcome } = draft.post(depositEvent({ reference, time: Date.now(), amount }, to))
       if (outcome === 'conflict')
         throw new MupibError('conflict', `"${reference}" is another deposit`, { field: 'reference' })
-      if (outcome === 'too_large')
+      if (outcome === 'too_large' || (outcome === 'booked' && -draft.balanceOf('cash') > depositsMax))
         throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
       await this.#context.write(draft.operations)
     })
@@ -311,15 +319,14 @@ export class Bank {
   }
 
   /**
-   * Returns a holder's orders that were not refused and whose tokens may still bring money, for a wallet that has lost
+   * Returns a holder's orders that were not refused and whose tokens have not expired, for a wallet that has lost
    * them.
    */
   async ordersOf(holder: Uint8Array): Promise<PaidOrder[]> {
     const { tokens } = this.#context
-    // an outage may have extended their life (E7), so they count until they are booked as expired
-    const since = Date.now() - this.home.own.redemptionMs
+    const now = Date.now()
     const orders = await tokens.ordersOf(toHex(holder))
-    const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? since) >= since
+    const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? now) >= now
     return orders.filter(order => order.refusal === undefined && isAlive(order))
   }
 

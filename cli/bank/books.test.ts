@@ -504,10 +504,10 @@ describe('tokens that expire unspent', () => {
 })
 
 describe('amounts', () => {
-  it('reach 2^63 - 1 and not further', async () => {
+  it('reach 2^62 - 1 and not further', async () => {
     const { cash } = (await bank.books()).own
     const { account, key } = await user(0, 0)
-    const room = 2n ** 63n - 1n + cash
+    const room = 2n ** 62n - 1n + cash
     await bank.deposit(account, createAmount(room), 'all there can be')
     expect(balanceOf(account)).toBe(room)
     await expect(bank.deposit(account, createAmount(1n), 'one more')).rejects.toMatchObject({ code: 'too_large' })

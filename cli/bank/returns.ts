@@ -102,9 +102,11 @@ export class Returns {
 
   /** Reads each publication once, and serves others in between: one may take ten milliseconds. */
   async #checkUnspent(payment: SignedReturn): Promise<void> {
-    const { home, tokens } = this.#context
+    const { home, tokens, records } = this.#context
     for (const publication of new Set(payment.tokens.map(({ group }) => group.publication))) {
-      const [issued, use] = [tokens.publication(publication), tokens.tokenUse(publication)]
+      // until the ledger has decided ours, the tokens may be valid by a thief's, and their order will be refunded
+      const issued = records.answer('publication', publication) && tokens.publication(publication)
+      const use = tokens.tokenUse(publication)
       const own = payment.tokens.filter(({ group }) => group.publication === publication)
       checkUnspent(home.network, own, issued && use && { hashes: issued.record.record.hashes, use })
       await setImmediate()

@@ -182,22 +182,6 @@ describe('withdrawing', () => {
     expect(await wallet.returnTokens()).toMatchObject([{ entry: { refunded: 4 } }])
   })
 
-  it('finds an order that its store lacks, although only an outage has kept its tokens alive (E7)', async () => {
-    const { world } = await setUp()
-    const wallet = await world.wallet('alice', 10)
-    const [file, folder] = [path.join(world.net.dir, 'backup.json'), path.join(world.net.dir, 'restored')]
-    await backUp(wallet, file, undefined)
-    await wallet.withdraw(4)
-    const now = wallet.book.tokensIn('free')[0]!.group.expiry + 1
-    world.net.ledger.standStill(now - Date.now())
-    vi.useFakeTimers({ toFake: ['Date'], now, shouldAdvanceTime: true })
-    onTestFinished(() => void vi.useRealTimers())
-    await restoreWallet(file, folder, world.net.dir, undefined)
-    const restored = await world.openWallet(folder)
-    await restored.recover()
-    expect(await restored.returnUnchecked()).toMatchObject([{ entry: { refunded: 4 } }])
-  })
-
   it('pays from the account, checks what comes, and drops an order that the bank refuses', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)

@@ -207,7 +207,7 @@ export class Wallet {
     const hasEnded = this.home.members.hasEnded('auditor', entry.payment.auditor)
     if (asked.entry.state === 'claim' && !hasEnded) {
       const ruled = await this.#once(asked.entry, () => this.#payments.regain(asked.entry))
-      return ruled.entry.state === 'claim' ? asked : ruled
+      return ruled.entry.state === 'claim' ? { ...ruled, problem: asked.problem ?? ruled.problem } : ruled
     }
     if (asked.entry.state !== 'open') return asked
     if (hasEnded)
