@@ -206,9 +206,12 @@ function withPeople(random: Random, manifest: Manifest): Manifest {
   const changes = steps.map((action, at): Fault => ({ ...once, at: times[at]!, action, member }))
   // long enough to see that nobody deals with a revoked party any more
   const settle = steps.includes('revoke') ? 3_000 : phases.settle
+  const isGone = member === 'vendor-1' && steps.at(-1) === 'revoke'
   // users wait long for a revoked vendor's receipts, and on slow links the returns that follow would outlast the run
-  const returns = member === 'vendor-1' && steps.at(-1) === 'revoke' && isSlowRun(manifest) ? 0 : load.returns
-  return { ...manifest, load: { ...load, returns }, phases: { ...phases, settle }, faults: [...faults, ...changes] }
+  const returns = isGone && isSlowRun(manifest) ? 0 : load.returns
+  // nor can it bring its sales back to an auditor that has lost them
+  const others = isGone ? faults.filter(fault => !isLossOf('auditor', fault) && !isLossOf('auditor-2', fault)) : faults
+  return { ...manifest, load: { ...load, returns }, phases: { ...phases, settle }, faults: [...others, ...changes] }
 }
 
 /** Returns the process that has to cope with a rare event: a lost store, another key or another partner. */
