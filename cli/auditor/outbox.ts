@@ -42,6 +42,8 @@ interface Reply<Result> {
   readonly startedAt: number
   /** The bank's start as it was known when the request left. */
   readonly expected: number
+  /** How many of the bank's certificates were revoked when the request left. */
+  readonly revoked: number
   readonly results: readonly Result[]
 }
 interface Transferred {
@@ -261,7 +263,12 @@ export class Outbox implements Sender {
       if (part.length > 1 || !isAboutIt) throw error
       // a store that is now lost already had it paid, perhaps with different rounding
       const startedAt = this.#context.money.bankStart(bank) ?? 0
-      return { startedAt, expected: startedAt, results: [{ payload: part[0]![1].payload, state: 'repeated' }] }
+      return {
+        startedAt,
+        expected: startedAt,
+        revoked: 0,
+        results: [{ payload: part[0]![1].payload, state: 'repeated' }],
+      }
     })
     const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
     const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
@@ -285,8 +292,12 @@ export class Outbox implements Sender {
 
   async #order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
     const expected = this.#context.money.bankStart(peer.name) ?? 0
+    // a thief's reply may still wait for its turn after the revocation, and must not count as the first one since
+    const { members } = this.#context.home
+    const certificates = members.find('bank', peer.name)?.certificates ?? []
+    const revoked = certificates.filter(({ fingerprint }) => members.isRevoked(fingerprint)).length
     const reply = await signedCall(this.#caller, peer, 'POST', path, body)
-    return { startedAt: timeIn(reply, 'startedAt'), expected, results: resultsIn<Result>(reply) }
+    return { startedAt: timeIn(reply, 'startedAt'), expected, revoked, results: resultsIn<Result>(reply) }
   }
 
   /** Yields as many redemptions at a time as fit into a request. */
@@ -343,17 +354,14 @@ export class Outbox implements Sender {
   }
 
   /** Stores what a bank has confirmed in a reply. Replies take turns, or a start could be noticed between a reply and its write. */
-  #heard(peer: Peer, { startedAt, expected }: Reply<unknown>, operations: readonly WriteOp[]): Promise<void> {
+  #heard(peer: Peer, { startedAt, expected, revoked }: Reply<unknown>, operations: readonly WriteOp[]): Promise<void> {
     return this.#replies.run(peer.name, async () => {
       const known = this.#context.money.bankStart(peer.name) ?? 0
       // clocks may jump, so times do not tell which of two starts was the later one
       if (known !== startedAt && known !== expected)
         throw new MupibError('unreachable', `${peer.name} has started again since it was asked`)
       // whatever was confirmed before a revocation may have been a thief's word
-      const { home, money } = this.#context
-      const { certificates } = home.members.named('bank', peer.name)
-      const revoked = certificates.filter(({ fingerprint }) => home.members.isRevoked(fingerprint)).length
-      const isRobbed = revoked > money.bankRevocations(peer.name)
+      const isRobbed = revoked > this.#context.money.bankRevocations(peer.name)
       if (known !== startedAt || isRobbed)
         await this.#repeatLost(peer, known, startedAt, isRobbed ? revoked : undefined)
       await this.#context.write([{ operations }])

@@ -146,8 +146,8 @@ export const formerBugs: readonly PlantedBug[] = [
     'an auditor does not repeat what a bank confirmed before it got an old store',
     change(
       'cli/auditor/outbox.ts',
-      'if (known !== startedAt) await this.#repeatLost(',
-      'if (known !== startedAt && !(known > 0 && BUG)) await this.#repeatLost(',
+      'if (known !== startedAt || isRobbed)',
+      'if ((known !== startedAt && !(known > 0 && BUG)) || isRobbed)',
     ),
   ),
   bugInLoss(
