@@ -5,7 +5,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { type Certificate, certifiedKeys } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { storeLost } from '../../proto/statements.ts'
+import { storeLost, type Transfer } from '../../proto/statements.ts'
 import { readAuditorStatement, statementFromJson } from '../shared/authorization.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
@@ -14,7 +14,7 @@ import type { AuditorHome, Change, Context } from './context.ts'
 import { totalOf } from './exposure.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
-import { paysShare } from './settlement.ts'
+import { wholeShareOf } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import { signedOf } from './store.ts'
 
@@ -54,6 +54,20 @@ export function ownStatement<K extends 'authorization' | 'transfer'>(
   }
 }
 
+/** Returns whether a transfer that a bank has listed gives a vendor, who has these keys in hex, its share of a payment. */
+export function paysVendor(
+  { own, members }: AuditorHome,
+  transfer: Transfer,
+  worth: bigint,
+  keys: readonly string[],
+): boolean {
+  const { bank, signer, payee, amount } = transfer
+  // any other bank can list what a thief has signed
+  const isCarriedOut = bank === own.bank || !members.isRetired(signer, Date.now())
+  // a share that rounds to nothing is never transferred
+  return isCarriedOut && keys.includes(toHex(payee)) && amount > 0n && amount >= wholeShareOf(worth, own.withholdingBp)
+}
+
 /** Checks no signature. Throws `malformed`. */
 const isApproval = (shown: unknown): boolean =>
   shown !== undefined && statementFromJson('authorization', shown).statement.answer === 'approved'
@@ -91,8 +105,8 @@ export class LostPayments {
   }
 
   /**
-   * Returns whether a payment counts as approved only on the word of a revoked key, and would cost its user less than its
-   * vendor. A thief can prepare any number of those with the same tokens, by a block or by transfers of nothing.
+   * Returns whether an approval would leave its vendor unpaid, and not cost its user the tokens. A thief of the key
+   * can prepare any number of those with the same tokens, by a block or by transfers of nothing.
    */
   #isBait(
     { statement: { payload, block } }: SignedAuthorization,
@@ -101,17 +115,15 @@ export class LostPayments {
   ): boolean {
     const { home, money, store } = this.#context
     const { transfer, shownUnder } = money.settlement(payload) ?? {}
-    const signer = transfer?.statement.signer ?? shownUnder
-    if (signer === undefined || !home.members.isRevoked(signer)) return false
     const worth = totalOf(factsOf(payment, home.members).worth)
-    const isPaid =
-      transfer !== undefined &&
-      paysShare(transfer.statement.amount, worth, home.own.withholdingBp) &&
-      certifiedKeys(vendor).includes(toHex(transfer.statement.payee))
+    const isDoubted = transfer
+      ? !paysVendor(home, transfer.statement, worth, certifiedKeys(vendor))
+      : shownUnder !== undefined && home.members.isRevoked(shownUnder)
+    if (!isDoubted) return false
     const decided = store.blockAnswer(toHex(payment.holder), block)
     // an unsigned copy consumes the tokens, too, but they can be spent again
     const verdict = decided && signedOf(decided).find(transaction => transaction.payload === payload)
-    return !isPaid && !verdict?.tokens.every(({ use }) => use === 'consumed')
+    return !verdict?.tokens.every(({ use }) => use === 'consumed')
   }
 
   /** Returns whether an approved payment may go into a block. */

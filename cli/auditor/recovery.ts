@@ -2,7 +2,7 @@
 // have; the tills bring back the rest (lost-payments.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { LedgerClient } from '../../node/client/types.ts'
-import { bytesEqual } from '../../proto/bytes.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { TokenBlock } from '../../proto/records.ts'
@@ -15,9 +15,9 @@ import { toMupibError } from '../shared/errors.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
+import { paysVendor } from './lost-payments.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
-import { paysShare } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import type { AuditorStore, KeptOpenPayment, LostBlock, TakenPayment } from './store.ts'
 
@@ -264,13 +264,15 @@ async function forgetWaiting({ store, home }: Context, parts: RecoveryParts, pai
     for (const { sequence, digest, payment } of await store.openPayments(user)) {
       if (inBlock.includes(sequence) || isDecided(store, digest)) continue
       const transfer = paid.get(digest)
-      // a thief of the key can have anybody paid, and with nothing
-      const isPaid = ({ payee, amount, signer }: Transfer): boolean =>
-        bytesEqual(payee, payment.vendor) &&
-        (!home.members.isRevoked(signer) || paysShare(amount, payment.worth, home.own.withholdingBp))
-      if (transfer && isPaid(transfer.statement)) changes.push(...takeUpTransfer(parts, transfer, payment))
-      else
-        changes.push({ operations: [store.dropOpenPayment(user, sequence), store.payments.dropAuthorization(digest)] })
+      if (transfer && paysVendor(home, transfer.statement, payment.worth, [toHex(payment.vendor)])) {
+        changes.push(...takeUpTransfer(parts, transfer, payment))
+        continue
+      }
+      // a thief's transfer belongs in the books, and is judged when the vendor presents the payment again
+      const answer = transfer
+        ? takeUpTransfer(parts, transfer)
+        : [{ operations: [store.payments.dropAuthorization(digest)] }]
+      changes.push({ operations: [store.dropOpenPayment(user, sequence)] }, ...answer)
     }
   }
   return changes

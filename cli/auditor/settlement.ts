@@ -60,7 +60,3 @@ export function blockBooks(settled: readonly DecidedPayment[]): BlockBooks {
 /** Returns the whole minor units of a payment's worth that are its vendor's. `settlePayment` never transfers less. */
 export const wholeShareOf = (worth: bigint, withholdingBp: number): bigint =>
   (worth * BigInt(10_000 - withholdingBp)) / 10_000n
-
-/** Returns whether a transfer pays that share. A share of nothing is never transferred, except by a thief. */
-export const paysShare = (amount: bigint, worth: bigint, withholdingBp: number): boolean =>
-  amount > 0n && amount >= wholeShareOf(worth, withholdingBp)

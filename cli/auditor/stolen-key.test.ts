@@ -9,7 +9,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
-import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { statementToText } from '../shared/authorization.ts'
 import { writeKeyFile } from '../shared/files.ts'
@@ -28,6 +28,7 @@ import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
 import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
+import { paysVendor } from './lost-payments.ts'
 import { toldJson } from './operations.ts'
 import { othersBooks } from './others-books.ts'
 import { reconcile } from './reconcile.ts'
@@ -161,21 +162,46 @@ it('reconciles after it has taken back such an approval, and is not stopped by w
   await restarted.storeCheck.hear('vendor-1', statementToText(approval))
 })
 
-it('approves no held payment because a thief has had it paid with nothing', async () => {
-  const world = await startWorld()
-  const store = kept(createMemoryDatabase())
-  const robbed = await world.auditor({ trust: { w0: 2 } }, store)
-  const user = await world.user(2)
-  for (const validator of world.net.validators) validator.script = frame => frame.type === 'submit'
-  const [inBlock, held] = [world.pay(user, user.tokens), world.pay(user, user.tokens)]
-  expect(await answersTo(world, robbed, user, [inBlock, held])).toEqual(['pending', 'pending'])
-  await robbed.close()
-  for (const validator of world.net.validators) validator.script = undefined
-  await transferNothing(world, robbed.home, world.digest(held))
+it.for(['outside any block', 'in the thief’s block'])(
+  'approves no held payment because a thief has had it paid with nothing, %s',
+  async where => {
+    const world = await startWorld()
+    const store = kept(createMemoryDatabase())
+    const robbed = await world.auditor({ trust: { w0: 2 } }, store)
+    const user = await world.user(2)
+    for (const validator of world.net.validators) validator.script = frame => frame.type === 'submit'
+    const [first, held] = [world.pay(user, user.tokens), world.pay(user, user.tokens)]
+    expect(await answersTo(world, robbed, user, [first, held])).toEqual(['pending', 'pending'])
+    await robbed.close()
+    for (const validator of world.net.validators) validator.script = undefined
+    await transferNothing(world, robbed.home, world.digest(held))
+    if (where !== 'outside any block') decideBlock(world.net.ledger, user.identity.key, [first, held])
 
-  const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
-  world.onClose(() => auditor.close())
-  expect(await answersTo(world, auditor, user, [held])).toEqual(['declined store_lost'])
+    const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
+    world.onClose(() => auditor.close())
+    const waited = auditor.intake.authorization(world.digest(held), true, world.vendor.certificate)
+    await expect(waited).rejects.toMatchObject({ code: 'not_found' })
+    expect(await answersTo(world, auditor, user, [held])).toEqual(['declined store_lost'])
+    const { checks } = await auditBooks(auditor)
+    expect(checks.filter(({ holds }) => !holds)).toEqual([])
+  },
+)
+
+it('believes no other bank that it has carried out a transfer of a retired key', async () => {
+  let transfer!: Transfer
+  const { world, auditor } = await afterTheft({}, world => {
+    const { fingerprint: signer } = world.net.genesis.members.find(({ role }) => role === 'auditor')!.certificate
+    transfer = { signer, payee: world.vendor.key.publicKey, amount: 2n } as Transfer
+  })
+  const pays = (more: Partial<Transfer>) =>
+    paysVendor(auditor.home, { ...transfer, ...more }, 2n, [toHex(world.vendor.key.publicKey)])
+  const own = { bank: 'bank-2', signer: auditor.home.fingerprint }
+  expect([{ bank: 'bank' }, { bank: 'bank-2' }, own, { ...own, amount: 1n }].map(pays)).toEqual([
+    true,
+    false,
+    true,
+    false,
+  ])
 })
 
 it('blames no bank for tokens that the thief has made up, and reconciles after a transfer of nothing', async () => {
