@@ -105,7 +105,9 @@ function addPublish(bank: Command): void {
 function addReturn(bank: Command): void {
   bank
     .command('return <file>')
-    .description('take unspent tokens back: a file of tokens, signed by their holder')
+    .description(
+      'take unspent tokens back: a file of tokens, signed by their holder; exits with 1 if any brings nothing',
+    )
     .examples('mupib bank return tokens-of-alice.json')
     .does(async (output, file: string) => {
       const { readReturn } = await argumentsModule()

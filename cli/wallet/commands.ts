@@ -225,7 +225,9 @@ function addRecover(user: Command): void {
   chosen(
     user
       .command('recover')
-      .description('finish everything that is open, free what may be freed, and return tokens that are too old to pay'),
+      .description(
+        'finish everything that is open, free what may be freed, and return tokens that are too old to pay; exits with 1 if money stays tied up',
+      ),
   )
     .examples('mupib user recover --user alice')
     .does((output, options: UserOptions) =>
