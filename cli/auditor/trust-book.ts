@@ -57,7 +57,12 @@ export class TrustBook {
 
   /** Returns the auditor's terms for a user, as they were at the user's first payment. */
   #termsOf(user: string): TrustTerms {
-    return this.#context.store.user(user)?.terms ?? this.#context.home.own.terms
+    const { store, home } = this.#context
+    const { terms = home.own.terms } = store.user(user) ?? {}
+    if (terms.w0 <= home.own.terms.w0) return terms
+    // a thief's first block can name any, and may have been taken for a lost store's before the revocation
+    const signer = store.block(user, 1)?.record.record.signer
+    return signer !== undefined && home.members.isRevoked(signer) ? home.own.terms : terms
   }
 
   /** Computes trust anew from the first so many blocks. */
