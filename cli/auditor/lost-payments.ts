@@ -62,10 +62,12 @@ export function paysVendor(
   keys: readonly string[],
 ): boolean {
   const { bank, signer, payee, amount } = transfer
-  // any other bank can list what a thief has signed
-  const isCarriedOut = bank === own.bank || !members.isRetired(signer, Date.now())
   // a share that rounds to nothing is never transferred
-  return isCarriedOut && keys.includes(toHex(payee)) && amount > 0n && amount >= wholeShareOf(worth, own.withholdingBp)
+  if (amount === 0n || !keys.includes(toHex(payee))) return false
+  // a lost store may have withheld more
+  if (!members.isRetired(signer, Date.now())) return true
+  // any other bank can list what a thief has signed
+  return bank === own.bank && amount >= wholeShareOf(worth, own.withholdingBp)
 }
 
 /** Checks no signature. Throws `malformed`. */

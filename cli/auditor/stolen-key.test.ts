@@ -187,7 +187,7 @@ it.for(['outside any block', 'in the thief’s block'])(
   },
 )
 
-it('believes no other bank that it has carried out a transfer of a retired key', async () => {
+it('believes a transfer of a retired key only in full, and from its own bank', async () => {
   let transfer!: Transfer
   const { world, auditor } = await afterTheft({}, world => {
     const { fingerprint: signer } = world.net.genesis.members.find(({ role }) => role === 'auditor')!.certificate
@@ -195,8 +195,8 @@ it('believes no other bank that it has carried out a transfer of a retired key',
   })
   const pays = (more: Partial<Transfer>) =>
     paysVendor(auditor.home, { ...transfer, ...more }, 2n, [toHex(world.vendor.key.publicKey)])
-  const own = { bank: 'bank-2', signer: auditor.home.fingerprint }
-  expect([{ bank: 'bank' }, { bank: 'bank-2' }, own, { ...own, amount: 1n }].map(pays)).toEqual([
+  const own = { bank: 'bank-2', signer: auditor.home.fingerprint, amount: 1n }
+  expect([{ bank: 'bank' }, { bank: 'bank-2' }, own, { bank: 'bank', amount: 1n }].map(pays)).toEqual([
     true,
     false,
     true,
@@ -472,6 +472,22 @@ it('lets no vendor deliver for a payment whose transfer it would freeze', async 
   expect(await answersTo(world, auditor, user, payments)).toEqual(['approved', 'declined store_lost'])
   await auditor.flush()
   expect([await auditor.frozen.list(), world.bank.account(toHex(world.vendor.key.publicKey)).balance]).toEqual([[], 1n])
+})
+
+it('does not keep the W0 that a thief has named in a user’s first block', async () => {
+  const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ trust: { w0: 6 } }, store)
+  const user = await world.user(1)
+  decideBlock(world.net.ledger, user.identity.key, [world.pay(user, user.tokens, { time: 0 })])
+  await until(() => robbed.blockAnswer(user.key, 1))
+  expect(robbed.book.trustState(user.key).terms.w0).toBe(100)
+  await robbed.close()
+
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), store)
+  world.onClose(() => auditor.close())
+  const payments = [1, 2, 3, 4, 5, 6].map(() => world.pay(user, user.tokens))
+  expect(await answersTo(world, auditor, user, payments)).toContain('pending')
 })
 
 it('tells its operator of a frozen transfer, and pays it when told to', async () => {
