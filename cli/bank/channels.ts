@@ -204,7 +204,8 @@ export class Channels implements ChannelOwner {
   /** Books the settlement of channels, each once (BE2). */
   async write(changes: readonly ChannelChange[], operations: readonly WriteOp[]): Promise<void> {
     const draft = this.#context.draft()
-    draft.add(...operations)
+    // a batch of the ledger may bring more than a call can have arguments
+    for (const operation of operations) draft.add(operation)
     for (const { before, file, payout } of changes) {
       if (!before) this.#takeLost(draft, file)
       else if (this.#context.channels.isUnbacked(file.channel)) this.#back(draft, file)

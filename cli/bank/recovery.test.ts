@@ -1,7 +1,7 @@
 // `bank serve --recover`: the ledger knows channels and tokens that the old copy of the store lacks.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -12,6 +12,7 @@ import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decideBlock, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { Bank } from './bank.ts'
+import { Channels } from './channels.ts'
 import { openBankHome } from './home.ts'
 
 let net: TestNetwork
@@ -189,4 +190,22 @@ it('goes on from nothing but the ledger, and hears again who its customers are',
   vi.restoreAllMocks()
   // she had bought 4 tokens, and one of them came back
   expect(balance(carol)).toBe(1n)
+  // no deposit of a client would help while the vendor is not back
+  const { faults } = (await bank.books()).check
+  expect(faults).toContainEqual(expect.stringContaining(`vendor ${toHex(shop.publicKey)} has no account`))
+})
+
+it('writes however many channels the ledger reports at once', async () => {
+  const { write } = Channels.prototype
+  const more = new Array(130_000).fill({ type: 'delete', key: Uint8Array.of(0xfe) })
+  const writing = vi.spyOn(Channels.prototype, 'write').mockImplementationOnce(function (
+    this: Channels,
+    changes,
+    operations,
+  ) {
+    return write.call(this, changes, [...operations, ...more])
+  })
+  onTestFinished(() => writing.mockRestore())
+  carryElsewhere(agree())
+  await eventually(() => expect(writing).toHaveResolved(), 10_000)
 })

@@ -156,7 +156,12 @@ async function checkEscrow(
   for await (const file of channels.files()) {
     const account = escrowAccount(file.channel)
     const isUnbacked = channels.isUnbacked(file.channel)
-    if (isUnbacked)
+    const vendor = accounts.payeeOf(toHex(file.terms.vendor))
+    if (isUnbacked && !accounts.account(vendor))
+      faults.push(
+        `channel ${file.channel} was signed by a store that is lost, and vendor ${vendor} has no account: open it`,
+      )
+    else if (isUnbacked)
       faults.push(
         `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${accounts.heirOf(toHex(file.terms.client))} are not in the books: deposit what is missing`,
       )
