@@ -1,3 +1,4 @@
+import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { writeRunFile } from '../shared/run-file.ts'
@@ -36,7 +37,10 @@ it('flush and status say what the bank has not paid, and why; the lists show the
   }
 })
 
-it('flush fails if the ledger refuses a block, although every vendor is paid', async () => {
+it.for([
+  ['the ledger refuses a block', /^refused blocks +1$/m],
+  ['the bank has lost its account', /^bank +has lost the auditor's account/m],
+] as const)('flush fails if %s, although no order is open', async ([what, line]) => {
   const world = await AuditorWorld.start()
   onTestFinished(() => world.close())
   const auditor = await world.auditor({ trust: { w0: 10 } })
@@ -45,9 +49,13 @@ it('flush fails if the ledger refuses a block, although every vendor is paid', a
   await world.buy(auditor, user, user.tokens)
   await auditor.outbox.settled()
   const { dir, certificate } = auditor.home
-  world.net.ledger.passTo(certificate.facts.notAfter + 1)
+  if (what === 'the ledger refuses a block') world.net.ledger.passTo(certificate.facts.notAfter + 1)
+  else {
+    await auditor.flush()
+    await world.restartBank(store => fs.rmSync(store, { recursive: true }), true)
+  }
   const http = await world.serveAuditor(auditor)
   writeRunFile(path.join(dir, 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
   const flushed = await run('auditor', 'flush', '--no-json', '--dir', dir)
-  expect(flushed).toMatchObject({ exitCode: 1, output: expect.stringMatching(/^refused blocks +1$/m) })
+  expect(flushed).toMatchObject({ exitCode: 1, output: expect.stringMatching(line) })
 })

@@ -54,17 +54,22 @@ function addSubmit(auditor: Command): void {
   auditor
     .command('flush [user]')
     .description(
-      'send what is queued, of one user or of all, and wait for the verdicts; exits with 1 if a block is refused or an order to a bank stays open',
+      'send what is queued, of one user or of all, and wait for the verdicts; exits with 1 if a block is refused, an order stays open, or a bank has lost the account',
     )
     .examples('mupib auditor flush')
     .does(async (output, user: string | undefined) => {
       await withAuditor(output, async operations => {
         const done = await operations.flush(user)
-        output.result(done, ({ flushed, refused, outbox }) =>
-          pairs([['users with something to send', flushed], ['refused blocks', refused], ...outboxPairs(outbox)]),
+        output.result(done, ({ flushed, refused, outbox, forgottenBy }) =>
+          pairs([
+            ['users with something to send', flushed],
+            ['refused blocks', refused],
+            ...outboxPairs(outbox),
+            ...forgottenBy.map((bank): [string, string] => [bank, "has lost the auditor's account: mupib bank open"]),
+          ]),
         )
         // whoever ends an auditor after its flush would lose what is open
-        if (done.refused + done.undone > 0) process.exitCode = exitCodes.refused
+        if (done.refused + done.undone + done.forgottenBy.length > 0) process.exitCode = exitCodes.refused
       })
     })
 }

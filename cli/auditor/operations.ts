@@ -103,7 +103,7 @@ export async function auditorOperations(auditor: Auditor) {
     purchase: async (digest: string) => plain(purchaseOf(auditor, checkDigest(digest))),
     flush: async (user?: string) => {
       const done = await auditor.flush(user === undefined ? undefined : people.keyOf(user))
-      return { ...done, outbox: auditor.outbox.status() }
+      return { ...done, forgottenBy: auditor.outbox.forgottenBy(), outbox: auditor.outbox.status() }
     },
     blocks: async (user?: string) =>
       selected(user).flatMap(([name, state]) => reports.blocksJson(auditor, name, state)),

@@ -76,6 +76,8 @@ export class Outbox implements Sender {
   readonly #replies = new TurnOfEach<string>()
   /** Vendors whose last transfer failed for want of an account, as `payeeOf` names them. */
   readonly #withoutAccount = new Set<string>()
+  /** Banks that have lost the auditor's account. They do not tell what else they have lost. */
+  readonly #forgottenBy = new Set<string>()
   #asking: Promise<unknown> | undefined
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
@@ -199,6 +201,11 @@ export class Outbox implements Sender {
     await Promise.all(this.#knownBanks().map(name => this.#askBank(name)))
   }
 
+  /** Returns the banks that lacked the auditor's account when they were last asked, although they once had it. */
+  forgottenBy(): string[] {
+    return [...this.#forgottenBy].filter(name => !this.#context.home.members.hasEnded('bank', name))
+  }
+
   #knownBanks(): string[] {
     const { home, money } = this.#context
     const names = home.members.all('bank').map(({ name }) => name)
@@ -212,9 +219,11 @@ export class Outbox implements Sender {
     try {
       const peer = serviceNamed(servicesFile, name, 'bank')
       await this.#heard(peer, await this.#order(peer, '/transfers', { transfers: [] }), [])
+      this.#forgottenBy.delete(name)
       return true
     } catch (error) {
       if (!(error instanceof MupibError)) throw error
+      if (error.code === 'no_account' && this.#context.money.bankStart(name) !== undefined) this.#forgottenBy.add(name)
       return false
     }
   }
