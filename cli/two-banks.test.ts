@@ -147,6 +147,13 @@ describe('a wallet that names another bank (U8)', () => {
     expect(next.balance()).toMatchObject({ open: 0, totals: { lost: 4 } })
   })
 
+  it('recovers without a problem if its own has ended', async () => {
+    const auditor = await auditorAt('bank-2')
+    const wallet = await world.wallet('alice')
+    await ended('bank', auditor)
+    expect(await wallet.recover(true)).toEqual({ outcomes: [], problem: undefined })
+  })
+
   it('gives up open orders and returns if the former one has ended', async () => {
     await world.scriptedAuditor()
     const wallet = await world.wallet('alice')

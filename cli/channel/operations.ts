@@ -160,6 +160,7 @@ async function update(
       if (!failure || isUnopened(failure)) unasked -= 1
     }
   }
+  if (open.length > 0) await atMost(silentMs, channels.hearNews())
   await atMost(silentMs, askAll())
   if (unasked > 0) onGap(`no bank or auditor has answered for ${unasked} of the channels, whose state may have changed`)
 }

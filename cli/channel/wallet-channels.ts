@@ -273,6 +273,11 @@ export class WalletChannels {
       throw new MupibError('certificate_dead', 'the vendor was revoked', { hint: 'mupib channel close --alone' })
   }
 
+  /** Asks for news about members. A bank that was removed or revoked goes on telling what it last heard. */
+  hearNews(): Promise<void> {
+    return this.#news.refresh()
+  }
+
   /** Throws `not_found`. */
   terms(channel: Digest): ChannelTerms {
     return this.#stored(channel).terms
@@ -303,6 +308,7 @@ export class WalletChannels {
     for (;;) {
       const status = await this.ask(channel)
       if (status.state === 'settled') return status
+      await this.hearNews()
       if (Date.now() > status.windowEnd && this.ledger.hasEnded(bank)) {
         // it is too early if outages have extended the window
         const certified = await this.ledger.close(channel, terms, { form: 'settle' }).catch(() => undefined)
@@ -311,10 +317,9 @@ export class WalletChannels {
       // older news are of other channels; the next may be in the same block
       height = Math.max(height, decodeHeader(this.store.certified(channel)!.answer.header).height - 1)
       // if the bank is away, an auditor is asked now and then
-      const told = await this.ledger.news(bank, height).catch(() => ({ height, statuses: [], isIdle: true }))
+      const idle = { height, isIdle: true }
+      const told = this.ledger.hasEnded(bank) ? idle : await this.ledger.news(bank, height).catch(() => idle)
       height = told.height
-      // it may have been removed
-      if (told.statuses.length === 0) await this.#news.refresh()
       if (told.isIdle) await backoff.pause(this.#ending)
     }
   }

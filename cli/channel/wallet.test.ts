@@ -819,6 +819,8 @@ describe('a channel of a wallet', () => {
         ? pair.till.channels!.show(channel)
         : closeChannel(pair.whose, channel, { alone: true, wait: true })
     await eventually(async () => expect((await ask()).state).toBe('settled'), 10_000)
+    // the bank goes on saying that it is closing
+    expect(await showChannel(pair.whose, channel)).toMatchObject({ state: 'settled' })
   })
 
   it('is known as settled by a vendor that goes back to the key that it was opened with', async () => {

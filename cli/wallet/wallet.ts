@@ -165,7 +165,8 @@ export class Wallet {
     mayBeOld = this.restoration !== undefined,
   ): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
     await this.#news.refresh()
-    const unasked = mayBeOld ? await this.#orders.find().then(() => undefined, toMupibError) : undefined
+    const canAsk = mayBeOld && !this.home.members.hasEnded('bank', this.home.own.bank)
+    const unasked = canAsk ? await this.#orders.find().then(() => undefined, toMupibError) : undefined
     const outcomes = await Promise.all(this.book.openEntries.map(entry => this.#recoverEntry(entry)))
     // the bank was not asked about tokens that have arrived or become free just now
     if (outcomes.length > 0) this.#isCurrent = undefined
