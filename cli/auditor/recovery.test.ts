@@ -17,6 +17,7 @@ import { writeRunFile } from '../shared/run-file.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { endMember, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, restoreCopy, userKey } from '../testing/homes.ts'
+import { loseReplies } from '../testing/lost-replies.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
 import { Till } from '../vendor/till.ts'
@@ -211,12 +212,7 @@ it('a till refuses no sale that a recovered auditor had approved and paid for', 
   const wallet = await world.wallet('alice')
   await openAccounts()
   await wallet.withdraw(5)
-  const { present } = Auditors.prototype
-  const losing = vi.spyOn(Auditors.prototype, 'present').mockImplementation(async function (this: Auditors, sale) {
-    await present.call(this, sale)
-    throw new MupibError('timeout', 'the reply is lost')
-  })
-  onTestFinished(() => losing.mockRestore())
+  const losing = loseReplies()
   const { digest } = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 5n, deadlineMs: 1_000 })).entry
   await kiosk.stop()
   await auditor.outbox.settled()

@@ -14,9 +14,9 @@ import type { Auditor } from '../auditor/auditor.ts'
 import { atMost } from '../shared/timers.ts'
 import { openAccount } from '../testing/bank.ts'
 import { restoreCopy, userKey } from '../testing/homes.ts'
+import { loseReplies } from '../testing/lost-replies.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
-import { Auditors } from '../vendor/auditors.ts'
 import { WalletBook } from './book.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
@@ -253,12 +253,7 @@ describe('a payment at the real auditor', () => {
     const kiosk = await world.till('kiosk')
     const wallet = await world.wallet('alice', 5)
     await wallet.withdraw(5)
-    const { present } = Auditors.prototype
-    const losing = vi.spyOn(Auditors.prototype, 'present').mockImplementation(async function (this: Auditors, sale) {
-      await present.call(this, sale)
-      throw new MupibError('timeout', 'the reply is lost')
-    })
-    onTestFinished(() => losing.mockRestore())
+    const losing = loseReplies()
     const { digest } = (await wallet.pay({ ...newspaper('kiosk', 5n), deadlineMs: 1_000 })).entry
     await kiosk.stop()
     losing.mockRestore()
