@@ -177,6 +177,22 @@ it('lets money of the lost store buy nothing twice, and keeps refunds', async ()
   expect(await bank.books()).toMatchObject({ check: { holds: true } })
 })
 
+it('writes however many channels the ledger reports at once', async () => {
+  const { write } = Channels.prototype
+  const more = new Array(130_000).fill({ type: 'delete', key: Uint8Array.of(0xfe) })
+  const writing = vi.spyOn(Channels.prototype, 'write').mockImplementationOnce(function (
+    this: Channels,
+    changes,
+    operations,
+  ) {
+    return write.call(this, changes, [...operations, ...more])
+  })
+  onTestFinished(() => writing.mockRestore())
+  carryElsewhere(agree())
+  await eventually(() => expect(writing).toHaveResolved(), 10_000)
+})
+
+// comes last, because the ledger may take up the date that it sets
 it('goes on from nothing but the ledger, and hears again who its customers are', async () => {
   const before = await bank.publications()
   await bank.close()
@@ -192,20 +208,5 @@ it('goes on from nothing but the ledger, and hears again who its customers are',
   expect(balance(carol)).toBe(1n)
   // no deposit of a client would help while the vendor is not back
   const { faults } = (await bank.books()).check
-  expect(faults).toContainEqual(expect.stringContaining(`vendor ${toHex(shop.publicKey)} has no account`))
-})
-
-it('writes however many channels the ledger reports at once', async () => {
-  const { write } = Channels.prototype
-  const more = new Array(130_000).fill({ type: 'delete', key: Uint8Array.of(0xfe) })
-  const writing = vi.spyOn(Channels.prototype, 'write').mockImplementationOnce(function (
-    this: Channels,
-    changes,
-    operations,
-  ) {
-    return write.call(this, changes, [...operations, ...more])
-  })
-  onTestFinished(() => writing.mockRestore())
-  carryElsewhere(agree())
-  await eventually(() => expect(writing).toHaveResolved(), 10_000)
+  expect(faults).toContainEqual(expect.stringContaining(`open the account of vendor ${toHex(shop.publicKey)}`))
 })

@@ -156,15 +156,13 @@ async function checkEscrow(
   for await (const file of channels.files()) {
     const account = escrowAccount(file.channel)
     const isUnbacked = channels.isUnbacked(file.channel)
-    const vendor = accounts.payeeOf(toHex(file.terms.vendor))
-    if (isUnbacked && !accounts.account(vendor))
+    if (isUnbacked) {
+      const [client, vendor] = [accounts.heirOf(toHex(file.terms.client)), accounts.payeeOf(toHex(file.terms.vendor))]
+      const first = accounts.account(vendor) ? '' : `open the account of vendor ${vendor}, and only then `
       faults.push(
-        `channel ${file.channel} was signed by a store that is lost, and vendor ${vendor} has no account: open it`,
+        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${client} are not in the books: ${first}deposit what is missing`,
       )
-    else if (isUnbacked)
-      faults.push(
-        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${accounts.heirOf(toHex(file.terms.client))} are not in the books: deposit what is missing`,
-      )
+    }
     const due = isUnbacked || isPaidOut(file) ? 0n : channelEscrow(file.terms)
     named.add(account)
     if (due > 0n) count += 1
