@@ -7,7 +7,9 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { userKey } from '../testing/homes.ts'
 import { run, silentFor, silentService } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { aborted, interruptible } from './interrupt.ts'
@@ -50,19 +52,22 @@ async function networkWith(bank: () => Promise<string>): Promise<{ dir: string; 
   return { dir, http }
 }
 
+const aliceKey = toHex(userKey('alice').publicKey)
 const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
 
 it.each([
   // nothing is ordered before the bank has answered
   ['user withdraw --count 1 --user alice', 'SIGINT', /^$/],
-  ['bank deposit alice 5', 'SIGINT', /--reference [0-9a-f-]{36}/],
+  // nor booked before it has said which account a name stands for
+  ['bank deposit alice 5', 'SIGINT', /^$/],
+  ['bank deposit KEY 5', 'SIGINT', /--reference [0-9a-f-]{36}/],
   ['bank issue alice --count 1', 'SIGINT', /--order [0-9a-f]{32}/],
   ['backup copy --dir bank', 1, /stopped/],
   ['channel open --vendor SILENT --user alice', 1, /stopped/],
 ])('ends `%s` at Ctrl-C while nobody answers', async (command, ending, said) => {
   const { dir, http } = await networkWith(() => silentService(() => child.killed || child.kill('SIGINT')))
   const before = readdirSync(dir)
-  const args = [program, '--dir', '.', ...command.replace('SILENT', http).split(' ')]
+  const args = [program, '--dir', '.', ...command.replace('SILENT', http).replace('KEY', aliceKey).split(' ')]
   const child = spawn(process.execPath, args, { cwd: dir })
   onTestFinished(() => void child.kill('SIGKILL'))
   const [errors] = await Promise.all([text(child.stderr), once(child, 'exit')])
@@ -92,7 +97,7 @@ it('says how to finish an order that is interrupted at the bank', async () => {
 
 it('names a deposit that the bank may still book when the wait for it is over', async () => {
   const { dir } = await networkWith(() => silentFor(120_000))
-  expect((await run('bank', 'deposit', 'alice', '5', '--dir', dir)).errors).toMatch(
+  expect((await run('bank', 'deposit', aliceKey, '5', '--dir', dir)).errors).toMatch(
     /timeout.*--reference [0-9a-f-]{36}/,
   )
 })
