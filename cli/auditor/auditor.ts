@@ -125,6 +125,14 @@ export class Auditor {
     await (recover ? takeUpLost(context, client, this.#parts) : this.storeCheck.run())
     await queues.load()
     book.onChange((user, isLost) => (isLost ? queues.noteLost(user) : queues.noteTrust(user)))
+    // a revocation may lower the W0 of users whose queue is in memory
+    const countRevoked = (): number => context.home.members.revokedCount('auditor', context.home.name)
+    let revoked = countRevoked()
+    this.members.onChange(() => {
+      if (revoked === countRevoked()) return
+      revoked = countRevoked()
+      for (const [user] of [...queues.states()]) queues.noteTrust(user)
+    })
     queues.resume()
     // those that were decided during the recovery
     for (const { user } of await context.store.lostBlocks()) queues.noteLost(user)

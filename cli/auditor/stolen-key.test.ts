@@ -44,10 +44,10 @@ async function startWorld(money?: bigint): Promise<AuditorWorld> {
 }
 
 /** Revokes an auditor's key and gives it another. */
-async function rekey(world: AuditorWorld, { dir, fingerprint }: AuditorHome): Promise<AuditorHome> {
+async function rekey(world: AuditorWorld, { dir, fingerprint }: AuditorHome, revokes = true): Promise<AuditorHome> {
   const seed = seedOfName('next key')
   const { certificate } = await identify(world.net, 'auditor', 'auditor', signingKeyFromSeed(seed))
-  revoke(world.net, fingerprint)
+  if (revokes) revoke(world.net, fingerprint)
   admit(world.net, certificate)
   writeKeyFile(path.join(dir, 'key.json'), seed)
   fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
@@ -474,7 +474,7 @@ it('lets no vendor deliver for a payment whose transfer it would freeze', async 
   expect([await auditor.frozen.list(), world.bank.account(toHex(world.vendor.key.publicKey)).balance]).toEqual([[], 1n])
 })
 
-it('does not keep the W0 that a thief has named in a user’s first block', async () => {
+it.for(['at its start', 'while it runs'])('drops the W0 that a thief has named in a first block, %s', async when => {
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ trust: { w0: 6 } }, store)
@@ -484,8 +484,14 @@ it('does not keep the W0 that a thief has named in a user’s first block', asyn
   expect(robbed.book.trustState(user.key).terms.w0).toBe(100)
   await robbed.close()
 
-  const auditor = await world.auditorAt(await rekey(world, robbed.home), store)
+  const isLater = when === 'while it runs'
+  const auditor = await world.auditorAt(await rekey(world, robbed.home, !isLater), store)
   world.onClose(() => auditor.close())
+  if (isLater) {
+    await answersTo(world, auditor, user, [world.pay(user, user.tokens)])
+    revoke(world.net, robbed.home.fingerprint)
+    await until(() => auditor.home.members.isRevoked(robbed.home.fingerprint))
+  }
   const payments = [1, 2, 3, 4, 5, 6].map(() => world.pay(user, user.tokens))
   expect(await answersTo(world, auditor, user, payments)).toContain('pending')
 })
