@@ -203,7 +203,10 @@ export class Outbox implements Sender {
 
   /** Returns the banks that lacked the auditor's account when they were last asked, although they once had it. */
   forgottenBy(): string[] {
-    return [...this.#forgottenBy].filter(name => !this.#context.home.members.hasEnded('bank', name))
+    const { members, own } = this.#context.home
+    // any other bank can say so for ever, and a limit of 0 writes it off
+    const isUsed = (name: string): boolean => name === own.bank || (own.bankLimits.get(name) ?? 0n) > 0n
+    return [...this.#forgottenBy].filter(name => isUsed(name) && !members.hasEnded('bank', name))
   }
 
   #knownBanks(): string[] {
@@ -302,9 +305,7 @@ export class Outbox implements Sender {
   async #order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
     const expected = this.#context.money.bankStart(peer.name) ?? 0
     // a thief's reply may still wait for its turn after the revocation, and must not count as the first one since
-    const { members } = this.#context.home
-    const certificates = members.find('bank', peer.name)?.certificates ?? []
-    const revoked = certificates.filter(({ fingerprint }) => members.isRevoked(fingerprint)).length
+    const revoked = this.#context.home.members.revokedCount('bank', peer.name)
     const reply = await signedCall(this.#caller, peer, 'POST', path, body)
     return { startedAt: timeIn(reply, 'startedAt'), expected, revoked, results: resultsIn<Result>(reply) }
   }
