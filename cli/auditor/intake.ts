@@ -318,10 +318,11 @@ export class Intake {
     const kept = this.#presentedTo(digest, caller)
     const authorization = kept && (wait ? await authorizations.after(digest, waitMsMax) : told)
     // a vendor has to present what only the ledger or a bank has shown: a thief of the key may have prepared it
-    const isUnclaimed = caller.role === 'vendor' && this.#parts.settling.isUnclaimed(digest)
-    if (authorization && !(isUnclaimed && authorization.statement.answer === 'approved')) return authorization
+    const isApproved = (authorization ?? told)?.statement.answer === 'approved'
+    const mustPresent = isApproved && caller.role === 'vendor' && this.#parts.settling.isUnclaimed(digest)
+    if (authorization && !mustPresent) return authorization
     // After a recovery, nobody knows whose an approved payment is until its till has presented it again.
-    const isUncertain = (authorization ?? told)?.statement.answer === 'approved' || this.#context.uncheckedUpTo > 0
+    const isUncertain = isApproved || this.#context.uncheckedUpTo > 0
     const denial = isUncertain ? {} : { time }
     throw new MupibError('not_found', `no payment ${digest} was presented here`, denial)
   }
