@@ -25,11 +25,14 @@ function networkDir(dir: string): string {
  */
 export function certificateOf(dir: string, party: string): Certificate {
   const file = certificateFileOf(dir, party)
-  if (file !== undefined) return readOwnCertificate(file)
-  throw new MupibError('bad_input', `"${party}" is neither a party of this network nor a certificate file`, {
+  if (file === undefined) throw unknownParty(party)
+  return readOwnCertificate(file)
+}
+
+const unknownParty = (party: string): MupibError =>
+  new MupibError('bad_input', `"${party}" is neither a party of this network nor a certificate file`, {
     hint: 'give the name of a folder in users/ or vendors/, the name of an auditor, or a file in PEM',
   })
-}
 
 function certificateFileOf(dir: string, party: string): string | undefined {
   const network = networkDir(dir)
@@ -57,16 +60,21 @@ export function keyOf(dir: string, party: string): string {
  */
 export async function accountOf(bank: BankOperations, dir: string, party: string): Promise<string> {
   if (isKey(party)) return keyOf(dir, party)
-  const hasNoFolder = isName(party) && certificateFileOf(dir, party) === undefined
-  const { name, role } = hasNoFolder ? { name: party, role: undefined } : certificateOf(dir, party)
+  const file = certificateFileOf(dir, party)
+  if (file === undefined && !isName(party)) throw unknownParty(party)
+  const certificate = file === undefined ? undefined : readOwnCertificate(file)
+  const { name = party, role } = certificate ?? {}
+  const own = certificate && toHex(certificate.facts.publicKey)
   // a file stands for its key: another person may have the same name
-  if (role !== 'auditor' && certificateFileOf(dir, party) === party) return keyOf(dir, party)
+  if (own && file === party && role !== 'auditor') return own
   const found = (await bank.accounts(name)).accounts.filter(account => account.role === (role ?? account.role))
   if (found.length > 1)
     throw new MupibError('bad_input', `"${party}" is the name of ${found.length} parties`, {
       hint: 'give the key: mupib bank accounts --json',
     })
-  return found[0]?.key ?? keyOf(dir, party)
+  const key = found[0]?.key ?? own
+  if (!key) throw unknownParty(party)
+  return key
 }
 
 /** A number given as text. Throws `usage`. */
