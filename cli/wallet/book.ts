@@ -76,6 +76,15 @@ export class WalletBook {
     return others.length === 0 ? all : [...all].filter(({ group }) => !others.includes(group.bank))
   }
 
+  /** Returns a former bank that would still take some of the tokens back, if there is one (U8). */
+  formerBankWithMoney(): string | undefined {
+    const { members, own } = this.#home
+    return [...this.#tokens.values()]
+      .filter(({ group }) => group.expiry > Date.now())
+      .map(token => issuerOf(this.#home, [token]))
+      .find(bank => bank !== own.bank && !members.hasEnded('bank', bank))
+  }
+
   /** Returns the name of the bank that an entry's tokens are from. */
   bankOf(entry: Entry): string {
     return entry.kind === 'withdrawal'

@@ -179,13 +179,10 @@ const outcomeTable = (rows: readonly Record<string, unknown>[], ifEmpty = 'nothi
 const holdsMoney = (open: Entry): boolean => open.kind !== 'payment' || open.state === 'open'
 
 /** Says where money is left in a wallet that has returned all that it could; empty if none is. */
-function moneyLeftIn({ book, home: { members, own } }: Wallet): string {
+function moneyLeftIn({ book }: Wallet): string {
   if (book.openEntries.some(holdsMoney) || book.tokensIn('unchecked').length > 0)
     return '\nmoney is left in what is open or unchecked: mupib user recover'
-  const alive = [...book.tokens.values()].filter(({ group }) => group.expiry > Date.now())
-  const other = alive
-    .map(({ group }) => members.bankOf(group.bank)?.name ?? own.bank)
-    .find(bank => bank !== own.bank && !members.hasEnded('bank', bank))
+  const other = book.formerBankWithMoney()
   return other ? `\nmoney is left in tokens of ${other}: name that bank in config.json, and repeat this` : ''
 }
 
