@@ -110,10 +110,14 @@ describe('records', () => {
     const blocks = tokens.map(token => collector.block('ida', [[token]]))
     // one of them has reached a validator with a signature of its own
     await (await session('mallory', 0)).hand(blocks[7]!)
-    const verify = vi.spyOn(sodium!, 'crypto_sign_verify_detached')
+    const messages: string[] = []
+    const { crypto_sign_verify_detached: real } = sodium!
+    const verify = vi.spyOn(sodium!, 'crypto_sign_verify_detached').mockImplementation((signature, message, key) => {
+      messages.push(Buffer.from(message).toString('latin1'))
+      return real(signature, message, key)
+    })
     const answers = await Promise.all(blocks.map(block => auditor.submit(block)))
     await net.reach(Math.max(...answers.map(({ height }) => height)))
-    const messages = verify.mock.calls.map(([, message]) => Buffer.from(message).toString('latin1'))
     verify.mockRestore()
     const checksOf = (domain: Domain) => messages.filter(message => message.startsWith(`${domains[domain]}\0`)).length
     expect(answers.flatMap(verdictsOf)).toEqual(tokens.map(() => '11'))

@@ -1,14 +1,32 @@
 // The canonical primitives: what is written can be read again, and has only one encoding.
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { bytesEqual, bytesOfHex, fromBase64, fromHex, Reader, toBase64, toHex, Writer } from './bytes.ts'
+import { bytesEqual, bytesOfHex, concatBriefly, fromBase64, fromHex, Reader, toBase64, toHex, Writer } from './bytes.ts'
 import { MupibError } from './errors.ts'
 
 it('takes the beginning of some bytes for other bytes', () => {
   expect(bytesEqual(Uint8Array.of(1), Uint8Array.of(1, 2))).toBe(false)
 })
 
+it('concatenates briefly at any length, with nothing left of the time before', () => {
+  for (const length of [0, 1, 1_022, 1_023, 16_383, 16_384, 1, 0]) {
+    const parts = [new Uint8Array(length).fill(length), Uint8Array.of(7)]
+    expect(toHex(concatBriefly(...parts))).toBe(parts.map(toHex).join(''))
+  }
+})
+
 describe('Writer', () => {
+  it('shares no bytes with writers that work at the same time, however many', () => {
+    const nested = (depth: number): Uint8Array =>
+      depth === 0
+        ? new Uint8Array()
+        : new Writer()
+            .u8(depth)
+            .fixed(nested(depth - 1), depth - 1)
+            .finish()
+    expect([7, 2, 6].map(nested).map(toHex)).toEqual(['07060504030201', '0201', '060504030201'])
+  })
+
   it('refuses an amount that 64 bits do not hold', () => {
     for (const amount of [-1n, 2n ** 64n])
       expect(() => new Writer().u64(amount)).toThrow('not an unsigned 64-bit number')

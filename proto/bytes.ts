@@ -108,10 +108,31 @@ export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /** Concatenates the parts into new bytes. */
-export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
+export const concatBytes = (...parts: readonly Uint8Array[]): Uint8Array => fill(new Uint8Array(lengthOf(parts)), parts)
+
+const scratch = new Uint8Array(16_384)
+/** The beginnings of the scratch, by length. Making a view takes longer than copying a digest. */
+const scratchViews: (Uint8Array | undefined)[] = Array(1_024).fill(undefined)
+
+/**
+ * Concatenates the parts without allocating, for a hash, a checksum or a signature. The next call overwrites the result,
+ * so pass it straight to a function that keeps nothing.
+ */
+export function concatBriefly(...parts: readonly Uint8Array[]): Uint8Array {
+  const length = lengthOf(parts)
+  if (length > scratch.length) return fill(new Uint8Array(length), parts)
+  if (length >= scratchViews.length) return fill(scratch.subarray(0, length), parts)
+  scratchViews[length] ??= scratch.subarray(0, length)
+  return fill(scratchViews[length], parts)
+}
+
+function lengthOf(parts: readonly Uint8Array[]): number {
   let length = 0
   for (const part of parts) length += part.length
-  const whole = new Uint8Array(length)
+  return length
+}
+
+function fill(whole: Uint8Array, parts: readonly Uint8Array[]): Uint8Array {
   let at = 0
   for (const part of parts) {
     whole.set(part, at)
@@ -138,11 +159,12 @@ function putU32(bytes: Uint8Array, at: number, value: number): void {
 /** V8 keeps arrays up to this size in its heap, until a DataView or anything else asks for their buffer. */
 const heapBytes = 64
 
-// Larger arrays cost a system allocation each, so all writers share one to write into, and only the returned copy is
-// new.
+// Larger arrays cost a system allocation each, so writers reuse those that they write into, and only the returned copy
+// is new. There are several, because one encoding often contains another.
 const spareBytes = 4_096
 const spareBytesMax = 65_536
-let spare: Uint8Array | undefined
+const sparesMax = 4
+const spares: Uint8Array[] = []
 
 /** Appends canonical fields to growing bytes. Numbers out of range are bugs of the caller and throw RangeError. */
 export class Writer {
@@ -150,11 +172,7 @@ export class Writer {
   #length = 0
 
   constructor(capacity = 256) {
-    if (capacity <= heapBytes) this.#bytes = new Uint8Array(capacity)
-    else {
-      this.#bytes = spare ?? new Uint8Array(spareBytes)
-      spare = undefined
-    }
+    this.#bytes = capacity <= heapBytes ? new Uint8Array(capacity) : (spares.pop() ?? new Uint8Array(spareBytes))
   }
 
   // This may replace the bytes, so call it before an expression uses them.
@@ -229,7 +247,7 @@ export class Writer {
   /** Writes a 32-bit length, then UTF-8 text. Lone surrogates have no encoding. */
   text(text: string): this {
     if (/\p{Cs}/u.test(text)) throw new MupibError('malformed', 'text with half a character')
-    return this.bytes(utf8.encode(text))
+    return this.bytes(NodeBuffer ? NodeBuffer.from(text) : utf8.encode(text))
   }
 
   boolean(value: boolean): this {
@@ -241,7 +259,7 @@ export class Writer {
     const bytes = this.#bytes
     if (this.#length === bytes.length) return bytes
     this.#bytes = bytes.slice(0, this.#length)
-    if (bytes.length >= spareBytes && bytes.length <= spareBytesMax) spare = bytes
+    if (bytes.length >= spareBytes && bytes.length <= spareBytesMax && spares.length < sparesMax) spares.push(bytes)
     return this.#bytes
   }
 }

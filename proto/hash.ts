@@ -1,6 +1,6 @@
 // SHA-256 with domain separation: everything that is hashed or signed starts with the tag of its kind.
 import { sha256 as portableSha256 } from '@noble/hashes/sha2.js'
-import { concatBytes, toHex, toLatin1 } from './bytes.ts'
+import { concatBriefly, toHex, toLatin1 } from './bytes.ts'
 import { NodeBuffer, nodeCrypto } from './platform.ts'
 
 /** A 32-byte digest as 64 lower-case hex characters. Digests are compared and used as keys in this form. */
@@ -87,31 +87,16 @@ export const sha256Hex: (bytes: Uint8Array) => Digest = native
   ? bytes => native.hash('sha256', bytes, 'hex')
   : bytes => toHex(portableSha256(bytes))
 
-const scratch = new Uint8Array(16_384)
-
-/** Joins the parts into bytes that remain valid until the next call. */
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  let length = 0
-  for (const part of parts) length += part.length
-  if (length > scratch.length) return concatBytes(...parts)
-  let at = 0
-  for (const part of parts) {
-    scratch.set(part, at)
-    at += part.length
-  }
-  return scratch.subarray(0, length)
-}
-
 /** SHA-256 as text with one character for each byte, for whoever writes it into other bytes. */
 export const sha256Latin1: (bytes: Uint8Array) => string = native
   ? bytes => native.hash('sha256', bytes, 'binary')
   : bytes => toLatin1(portableSha256(bytes))
 
 /** Hashes the parts, one after the other, with SHA-256. */
-export const sha256Of = (...parts: readonly Uint8Array[]): Uint8Array => sha256(joined(parts))
+export const sha256Of = (...parts: readonly Uint8Array[]): Uint8Array => sha256(concatBriefly(...parts))
 
 /** Does the same, and returns text as `sha256Latin1` does. */
-export const sha256Latin1Of = (...parts: readonly Uint8Array[]): string => sha256Latin1(joined(parts))
+export const sha256Latin1Of = (...parts: readonly Uint8Array[]): string => sha256Latin1(concatBriefly(...parts))
 
 /** Hashes the domain's tag and the given parts with SHA-256. */
 export function hashParts(domain: Domain, ...parts: Uint8Array[]): Uint8Array {
@@ -120,5 +105,5 @@ export function hashParts(domain: Domain, ...parts: Uint8Array[]): Uint8Array {
 
 /** The same as `hashParts`, as hex. */
 export function digestOf(domain: Domain, ...parts: Uint8Array[]): Digest {
-  return sha256Hex(joined([prefixes[domain], ...parts]))
+  return sha256Hex(concatBriefly(prefixes[domain], ...parts))
 }

@@ -1,7 +1,7 @@
 // Ed25519 (RFC 8032) through libsodium. Nodes must agree on signatures, so this is the only verifier on every path
 // where they do. A browser verifies with the same answers, and signs nothing.
 
-import { bytesEqual, bytesOfHex, concatBytes } from './bytes.ts'
+import { bytesEqual, bytesOfHex, concatBriefly, concatBytes } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import { type Domain, domainPrefix } from './hash.ts'
 import { verifyPortably } from './portable-signature.ts'
@@ -82,10 +82,10 @@ export function verifyUntagged(message: Uint8Array, publicKey: Uint8Array, signa
 
 /** Signs the domain's tag followed by the message. */
 export function sign(domain: Domain, message: Uint8Array, key: SigningKey): Uint8Array {
-  return signUntagged(concatBytes(domainPrefix(domain), message), key)
+  return signUntagged(concatBriefly(domainPrefix(domain), message), key)
 }
 
 /** Returns whether the signature over the domain's tag and the message holds. Never throws. */
 export function verify(domain: Domain, message: Uint8Array, publicKey: Uint8Array, signature: Uint8Array): boolean {
-  return verifyUntagged(concatBytes(domainPrefix(domain), message), publicKey, signature)
+  return verifyUntagged(concatBriefly(domainPrefix(domain), message), publicKey, signature)
 }
