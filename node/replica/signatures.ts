@@ -15,14 +15,19 @@ import { createLru } from '../lru.ts'
 
 const signaturesRemembered = 16_384
 
-const nameOf = ({ kind, view, signer, digest, outcome, signature }: Vote): string =>
-  `${kind}${view}/${signer}/${digest}${outcome}${toLatin1(signature)}`
+/** What a signature was found to cover. Not the vote itself, whose signature would keep a whole frame in memory. */
+type Covered = Omit<Vote, 'signature'>
+
+const isSame = (a: Covered, b: Covered): boolean =>
+  a.view === b.view && a.kind === b.kind && a.signer === b.signer && a.digest === b.digest && a.outcome === b.outcome
 
 /** Checks votes, certificates and proposals against the validators' keys. Never throws for bad content. */
 export class SignatureVerifier {
   readonly #network: Digest
   readonly #keys: readonly Uint8Array[]
-  readonly #verified = createLru<string, true>(signaturesRemembered)
+  /** Both by signature. */
+  readonly #votes = createLru<string, Covered>(signaturesRemembered)
+  readonly #proposed = createLru<string, Digest>(signaturesRemembered / 8)
 
   constructor(network: Digest, keys: readonly Uint8Array[]) {
     this.#network = network
@@ -31,16 +36,21 @@ export class SignatureVerifier {
 
   /** Remembers a vote that was just signed here, since it comes back in certificates. Returns it. */
   own(vote: Vote): Vote {
-    this.#verified.set(nameOf(vote), true)
+    this.#remember(toLatin1(vote.signature), vote)
     return vote
   }
 
   vote(vote: Vote): boolean {
-    const name = nameOf(vote)
-    if (this.#verified.get(name)) return true
+    const signature = toLatin1(vote.signature)
+    const covered = this.#votes.get(signature)
+    if (covered && isSame(covered, vote)) return true
     if (!verifyVote(this.#network, vote, this.#keys)) return false
-    this.#verified.set(name, true)
+    this.#remember(signature, vote)
     return true
+  }
+
+  #remember(signature: string, { kind, view, signer, digest, outcome }: Vote): void {
+    this.#votes.set(signature, { kind, view, signer, digest, outcome })
   }
 
   /**
@@ -58,11 +68,11 @@ export class SignatureVerifier {
 
   /** Checks the leader's signature and every certificate in the proposal. */
   proposal(proposal: Proposal): boolean {
-    const { block, signature } = proposal
-    const name = `p${block.digest}${toLatin1(signature)}`
-    if (!this.#verified.get(name)) {
+    const { block } = proposal
+    const signature = toLatin1(proposal.signature)
+    if (this.#proposed.get(signature) !== block.digest) {
       if (block.header.network !== this.#network || !verifyProposal(this.#network, proposal, this.#keys)) return false
-      this.#verified.set(name, true)
+      this.#proposed.set(signature, block.digest)
     }
     const carried = [...(proposal.parentCertificate ? [proposal.parentCertificate] : []), ...proposal.nullifications]
     return carried.every(certificate => this.certificate(certificate))
