@@ -20,10 +20,19 @@ export interface MemoryDatabase extends Database {
   damage(key: Uint8Array, change: (stored: Uint8Array) => Uint8Array | undefined): void
 }
 
-type Rows = Map<string, Uint8Array>
-type Change = [key: string, stored: Uint8Array | undefined]
+/** A value as latin1 text, which nobody can change. It needs a checksum only once it is damaged, and is then bytes as on a disk. */
+type Stored = string | Uint8Array
+type Rows = Map<string, Stored>
+type Change = [key: string, stored: Stored | undefined]
 
-const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'))
+function toBytes(text: string): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.from(text, 'latin1')
+  return new Uint8Array(buffer, byteOffset, length)
+}
+
+/** Returns a copy, because a reader that changes its result must not change the disk. */
+const read = (key: Uint8Array, stored: Stored): Uint8Array =>
+  typeof stored === 'string' ? toBytes(stored) : fromStored(key, new Uint8Array(stored))
 
 /** Creates an empty database in memory. */
 export function createMemoryDatabase(): MemoryDatabase {
@@ -47,8 +56,7 @@ class MemoryStore implements MemoryDatabase {
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertOpen()
     const stored = this.#rows.get(toLatin1(key))
-    // A copy, because a reader that changes its result must not change the disk.
-    return stored === undefined ? undefined : fromStored(key, new Uint8Array(stored))
+    return stored === undefined ? undefined : read(key, stored)
   }
 
   has(key: Uint8Array): boolean {
@@ -62,15 +70,13 @@ class MemoryStore implements MemoryDatabase {
     const found = keys.slice(0, options.limit).map(text => [text, this.#rows.get(text)!] as const)
     for (const [text, stored] of found) {
       const key = toBytes(text)
-      yield [key, fromStored(key, new Uint8Array(stored))]
+      yield [key, read(key, stored)]
     }
   }
 
   async write(ops: readonly WriteOp[], { sync }: { readonly sync: boolean }): Promise<void> {
     this.#assertOpen()
-    const changes = ops.map(
-      (op): Change => [toLatin1(op.key), op.type === 'put' ? toStored(op.key, op.value) : undefined],
-    )
+    const changes = ops.map((op): Change => [toLatin1(op.key), op.type === 'put' ? toLatin1(op.value) : undefined])
     this.#unsynced.push(changes.map(([key, stored]) => [key, this.#set(key, stored)]))
     if (sync) this.#unsynced = []
   }
@@ -115,7 +121,7 @@ class MemoryStore implements MemoryDatabase {
     const text = toLatin1(key)
     const stored = this.#rows.get(text)
     if (stored === undefined) throw new RangeError('nothing is stored under that key')
-    this.#set(text, change(new Uint8Array(stored)))
+    this.#set(text, change(new Uint8Array(typeof stored === 'string' ? toStored(key, toBytes(stored)) : stored)))
   }
 
   #assertOpen(): void {
@@ -123,7 +129,7 @@ class MemoryStore implements MemoryDatabase {
   }
 
   /** Stores or removes a row and returns the old one. */
-  #set(key: string, stored: Uint8Array | undefined): Uint8Array | undefined {
+  #set(key: string, stored: Stored | undefined): Stored | undefined {
     const before = this.#rows.get(key)
     if (before !== undefined) this.#bytes -= key.length + before.length
     if (stored === undefined) this.#rows.delete(key)
@@ -131,8 +137,8 @@ class MemoryStore implements MemoryDatabase {
       this.#rows.set(key, stored)
       this.#bytes += key.length + stored.length
     }
-    if (before && !stored) this.#sorted?.splice(lowerBound(this.#sorted, key), 1)
-    if (stored && !before) this.#sorted?.splice(lowerBound(this.#sorted, key), 0, key)
+    if (before !== undefined && stored === undefined) this.#sorted?.splice(lowerBound(this.#sorted, key), 1)
+    if (before === undefined && stored !== undefined) this.#sorted?.splice(lowerBound(this.#sorted, key), 0, key)
     return before
   }
 
