@@ -17,8 +17,13 @@ export function forkTypeScript(file: URL, args: readonly string[], options: Fork
 }
 
 // Every core is busy, so helper threads of the collector only get in the way. With room for young objects, most of a
-// short task is garbage before it is copied.
-const workerFlags = ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64']
+// short task is garbage before it is copied, unless V8 has decided to create some of its objects as old ones.
+const workerFlags = [
+  '--single-threaded-gc',
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--no-allocation-site-pretenuring',
+]
 
 const startWorker = (file: URL): ChildProcess =>
   forkTypeScript(file, [], {

@@ -23,6 +23,6 @@ const insideRecords = [domainPrefix('tokenSignature'), domainPrefix('payloadSign
 /** Charges a validator for checking a token's or a holder's signature. Honest load causes next to none, so packets do not cover them. */
 export function chargeCheck(message: Uint8Array): void {
   const life = currentLife()
-  const isInside = insideRecords.some(tag => tag.every((byte, at) => message[at] === byte))
-  if (isInside && life?.party.name.startsWith('validators/')) life.work(costsMs.check)
+  if (!life?.party.name.startsWith('validators/')) return
+  if (insideRecords.some(tag => tag.every((byte, at) => message[at] === byte))) life.work(costsMs.check)
 }

@@ -25,12 +25,10 @@ export const currentRandom = (): Random | undefined => runningLife?.random ?? ru
 
 /** Something of which each simulated world has its own, made when the world that runs first asks for it. */
 export function perWorld<T>(create: (scheduler: Scheduler) => T): () => T {
-  const made = new WeakMap<Scheduler, { readonly it: T }>()
   return () => {
     if (!running) throw new Error('no simulated world is running')
-    const known = made.get(running) ?? { it: create(running) }
-    made.set(running, known)
-    return known.it
+    if (!running.parts.has(create)) running.parts.set(create, create(running))
+    return running.parts.get(create) as T
   }
 }
 
@@ -210,6 +208,8 @@ const eventsPerTurn = 1_000
 export class Scheduler {
   /** Chance of the world itself. */
   readonly random: Random
+  /** What `perWorld` has made. In a WeakMap, every world would outlive V8's quick collections, and be copied twice. */
+  readonly parts = new Map<unknown, unknown>()
   readonly #seed: number
   readonly #settling: Settling
   readonly #queue = new EventQueue<Life | undefined>()

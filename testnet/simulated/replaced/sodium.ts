@@ -1,14 +1,16 @@
 // proto/sodium.ts of the simulated build. Most simulated worlds sign with hashes over the public key and the message: a
 // forger who knows no better is found out as well, and half of the processor time was spent on signatures.
 import { LRUCache } from 'lru-cache'
-import { toLatin1 } from '../../../proto/bytes.ts'
+import { bytesEqual, toLatin1 } from '../../../proto/bytes.ts'
 import { sodium as installed, type Sodium } from '../../../proto/sodium.ts'
 import { chargeCheck } from '../costs.ts'
 import { currentScheduler } from '../scheduler.ts'
 
 const real = installed!
 
-/** 64 bits of hash, spread over the length of a signature. */
+const hashed = Buffer.alloc(64)
+
+/** Returns 64 bits of hash, spread over the length of a signature. The next call overwrites it. */
 function hashedSignature(message: Uint8Array, publicKey: Uint8Array): Buffer {
   let [a, b] = [1, 2]
   for (const bytes of [publicKey, message])
@@ -16,15 +18,14 @@ function hashedSignature(message: Uint8Array, publicKey: Uint8Array): Buffer {
       a = Math.imul(a ^ bytes[i]!, 0x01000193)
       b = Math.imul((b << 5) ^ (b >>> 27) ^ bytes[i]!, 0x2c1b3c6d)
     }
-  const signature = Buffer.allocUnsafe(64)
   for (let i = 0; i < 64; i += 4) {
     a = Math.imul(a ^ (a >>> 15) ^ b, 0x735a2d97)
     b = Math.imul(b ^ (b >>> 13) ^ a, 0x21f0aaad)
-    signature.writeInt32LE(a ^ (b >>> 16), i)
+    hashed.writeInt32LE(a ^ (b >>> 16), i)
   }
   // a record's last byte tells a signature of its own from a shared one, as Ed25519 leaves its top bits free
-  signature[63]! &= 15
-  return signature
+  hashed[63]! &= 15
+  return hashed
 }
 
 /** Every process of a world checks the same few keys. */
@@ -49,7 +50,7 @@ export const sodium: Sodium = {
   crypto_sign_verify_detached(signature, message, publicKey) {
     chargeCheck(message)
     return currentScheduler()?.signsWithHashes
-      ? hashedSignature(message, publicKey).equals(signature)
+      ? bytesEqual(hashedSignature(message, publicKey), signature)
       : real.crypto_sign_verify_detached(signature, message, publicKey)
   },
 }
