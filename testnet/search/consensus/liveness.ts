@@ -50,6 +50,7 @@ export function boundOf(scenario: Scenario, timeoutsMs: readonly number[]): numb
 }
 
 interface Paced {
+  /** 0 while it is down. */
   readonly view: number
   readonly viewTimeoutMs: number
 }
@@ -59,17 +60,24 @@ export class HealingTimeouts {
   /** Of each validator, in milliseconds. */
   readonly ms: number[]
   readonly #validators: readonly Paced[]
+  readonly #n: number
+  /** Those that have not run since the faults ended. Only their stores know how far they have come. */
+  readonly #down: Set<Paced>
   /** The last view whose timeout can be due to the faults. */
-  readonly #lastView: number
+  #lastView = 0
 
   constructor(validators: readonly Paced[], n: number) {
     this.#validators = validators
-    this.#lastView = Math.max(...validators.map(({ view }) => view)) + n
-    this.ms = validators.map(({ viewTimeoutMs }) => viewTimeoutMs)
+    this.#n = n
+    this.#down = new Set(validators)
+    this.ms = validators.map(() => 0)
+    this.follow()
   }
 
   /** Call this after each event. */
   follow(): void {
+    for (const one of this.#down)
+      if (one.view > 0 && this.#down.delete(one)) this.#lastView = Math.max(this.#lastView, one.view + this.#n)
     this.#validators.forEach(({ view, viewTimeoutMs }, at) => {
       if (view <= this.#lastView) this.ms[at] = Math.max(this.ms[at]!, viewTimeoutMs)
     })
