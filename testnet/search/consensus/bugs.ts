@@ -258,4 +258,16 @@ export const consensusBugs: readonly ConsensusBug[] = [
     patches: [change('node/replica/consensus-loop.ts', 'if (isWaiting) this', 'if (isWaiting && !BUG) this')],
     wish: { validators: 1 },
   },
+  {
+    name: 'unfinished-block-no-work',
+    summary: 'a block that is notarized but not final waits until other work comes',
+    patches: [change('consensus/work.ts', 'if (complete && !carrier)', 'if (complete && (!carrier || BUG))')],
+    wish: { isSieved: true },
+  },
+  {
+    name: 'straggler-not-helped',
+    summary: 'a validator that repeats its Nullify is not sent what it lacks',
+    patches: [change('consensus/simplex.ts', 'vote)) assist(', 'vote) && !BUG) assist(')],
+    wish: { isSieved: true },
+  },
 ]

@@ -24,6 +24,8 @@ export class FaultInjector {
     for (const fault of this.#scenario.faults) this.#later(fault.at, () => this.#begin(fault))
   }
 
+  hasLostStore = (validator: Validator): boolean => this.#lost.has(validator)
+
   /** Whether a validator may rightly refuse to sign for good. */
   mayStaySuspended = (validator: Validator): boolean => this.#lost.has(validator) && !this.#toRejoin.has(validator)
 

@@ -2,7 +2,7 @@
 import { type AdversaryName, adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { Random } from '../../../consensus/random.ts'
 import type { Timing } from '../../../consensus/types.ts'
-import { faultsTolerated } from '../../../proto/chain.ts'
+import { faultsTolerated, type VoteKind } from '../../../proto/chain.ts'
 import { banks } from './network.ts'
 
 /** Begins at a virtual millisecond, and ends after `lastsMs` or with all others. */
@@ -46,11 +46,18 @@ export interface LinkFaults {
   readonly reorders: number
 }
 
+/**
+ * Probabilities that a validator misses all messages of a kind in a view: see sieve.ts. `notarize` and `nullify` are votes and
+ * certificates, `finalize` only votes, `data` its fetches, gossip and announcements.
+ */
+export type SieveRates = Readonly<Record<VoteKind | 'proposal' | 'finalization' | 'data', number>>
+
 export interface Scenario {
   readonly validators: number
   readonly timing: Timing
   readonly network: { readonly delayMs: number; readonly jitterMs: number; readonly redialMs: number }
   readonly linkFaults: LinkFaults
+  readonly sieve?: SieveRates | undefined
   /** Adversaries by validator. */
   readonly byzantine: Readonly<Record<number, AdversaryName>>
   readonly deadAtEnd: readonly number[]
@@ -65,6 +72,8 @@ export interface Scenario {
   readonly bankEnds?: { readonly expiresAt?: number; readonly revokedAt?: number; readonly bytesPerDay?: number }
   /** Banks submit again what is undecided once all faults are over. */
   readonly banksRepeat: boolean
+  /** No record and no idle block comes after the faults until validators have run out of work. Either would hide that they are stuck. */
+  readonly isLeftAlone?: boolean
   /** Validators that run twice under one key, and on which side each process stands in each view: see twins.ts. */
   readonly twins?: { readonly of: readonly number[]; readonly sides: readonly (readonly number[])[] }
 }
@@ -85,12 +94,46 @@ export interface Wish {
   readonly isWrong?: boolean | undefined
   /** Every message takes between half a view timeout and three, for good. */
   readonly isSlow?: boolean | undefined
+  /** Has a sieve whatever the seed. */
+  readonly isSieved?: boolean | undefined
 }
 
 const driftMs = 500
 
+/** From this seed on, schedules have a sieve. */
+const sievedFrom = 1_000_000
+
 /** Draws the scenario of a seed. */
 export function drawScenario(seed: number, wish: Wish = {}): Scenario {
+  if (seed < sievedFrom && !wish.isSieved) return drawPlain(seed, wish)
+  return withSieve(new Random(seed).fork(7), drawPlain(seed, { ...wish, isSlow: false }))
+}
+
+/** Adds a sieve, more work, and quick restarts in place of most other faults, so that the chain grows while little of it is final. */
+function withSieve(random: Random, plain: Scenario): Scenario {
+  const { validators, healMs } = plain
+  const sieve = {
+    proposal: random.pick([0, 0.15, 0.3]),
+    notarize: random.pick([0, 0, 0.15]),
+    nullify: random.pick([0, 0, 0.3]),
+    finalize: random.pick([0.5, 0.75, 0.9]),
+    finalization: random.pick([0, 0.5, 1]),
+    data: random.pick([0, 0, 0.3]),
+  }
+  const restarts = Array.from({ length: random.below(5) }, (): Fault => {
+    const at = random.pick([random.below(healMs), healMs - random.between(1, 200)])
+    return { ...drawFault(random, 'crash', at, validators), lastsMs: 20 }
+  })
+  const kept = plain.faults.filter(({ type }) => type === 'loseStore' || random.chance(0.2))
+  const everybody = [...Array(validators).keys()]
+  // of a bank without other records, whose turn they would have to await
+  const work = drawSubmissions(random, validators, healMs).map(one => ({ ...one, bank: 2, nodes: everybody }))
+  const others = plain.submissions.map(one => ({ ...one, bank: one.bank % 2 }))
+  const alone = random.chance(0.5) && { isLeftAlone: true, timing: { ...plain.timing, idleMs: 3_600_000 } }
+  return { ...plain, ...alone, sieve, faults: [...kept, ...restarts], submissions: [...work, ...others] }
+}
+
+function drawPlain(seed: number, wish: Wish): Scenario {
   const random = new Random(seed).fork(1)
   const validators = wish.validators ?? random.pick([4, 4, 4, 4, 4, 4, 4, 4, 4, 5, 6, 7])
   const timeoutMs = random.pick([400, 800])

@@ -38,6 +38,12 @@ describe('no schedule breaks a rule', () => {
     expect(await broken([25_508, 52_451])).toEqual([])
   })
 
+  test('in which all validators are down when the faults end, with long timeouts in their stores', async () => {
+    const drawn = drawScenario(1_002_515)
+    const scenario = { ...drawn, isLeftAlone: false, timing: { ...drawn.timing, idleMs: 8_000 } }
+    expect((await play(1_002_515, scenario)).violations).toEqual([])
+  })
+
   test('with f twins', async () => {
     // a prime step leaves no view out
     const cases = seedsFrom(0, 8).map(index => 8_191 * index)
@@ -103,6 +109,8 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'waiting-not-reconsidered': [2549, 'I9'],
   'fetched-predecessor-missed': [5, 'bug'],
   'empty-proposal-before-commit': [551, 'bug'],
+  'unfinished-block-no-work': [1_000_006, 'I9'],
+  'straggler-not-helped': [1_000_151, 'I9'],
 }
 
 describe('planted bugs are found', () => {

@@ -15,6 +15,7 @@ import { Links } from './links.ts'
 import { boundOf, HealingTimeouts } from './liveness.ts'
 import { Bank, banks, genesisOf, revocationOf } from './network.ts'
 import { isTangled, type Scenario } from './scenario.ts'
+import { Sieve } from './sieve.ts'
 import { Validator, viewOf, type World } from './validator.ts'
 import { Words } from './words.ts'
 
@@ -55,6 +56,7 @@ class Schedule implements World {
   readonly #violations: Violation[] = []
   readonly #words = new Words()
   readonly #faults: FaultInjector
+  #sieve: Sieve | undefined
   #isCaught = false
   /** Views up to this one are parted no more. */
   #joinedView = 0
@@ -80,6 +82,7 @@ class Schedule implements World {
     })
     this.links = new Links(this.scheduler, this.validators, scenario.network)
     this.#faults = new FaultInjector(this, scenario)
+    this.#sieve = scenario.sieve && new Sieve(scenario.sieve, scenario.timing.timeoutMs, this.scheduler.fork('sieve'))
   }
 
   isHonest({ index }: Validator): boolean {
@@ -90,6 +93,10 @@ class Schedule implements World {
     // copies that heard of each other's votes before they may sign would take their own stores for old ones
     if (from.signing === 'asking') return true
     const view = typeof about === 'number' ? about : viewOf(about)
+    if (this.#sieve) {
+      const [message, { position }] = typeof about === 'number' ? [undefined, from] : [about, to]
+      return this.#sieve.passes(message, view, position, this.scheduler.now)
+    }
     const sides = view > this.#joinedView ? this.#scenario.twins?.sides[view - 1] : undefined
     return sides === undefined || sides[from.position] === sides[to.position]
   }
@@ -203,14 +210,16 @@ class Schedule implements World {
   /** Returns how long it took until all sound validators had a new record final and could sign, and how long it may take. */
   async #recover(records: SignedRecord[]): Promise<{ recoveryMs: number | undefined; boundMs: number }> {
     const { deadAtEnd, wrongFrom, banksRepeat, byzantine, validators } = this.#scenario
-    const { random, now } = this.scheduler
     const sound = this.validators.filter(
       one => this.isHonest(one) && !deadAtEnd.includes(one.index) && wrongFrom[one.index] === undefined,
     )
     const timeouts = new HealingTimeouts(sound, validators)
-    let boundMs = boundOf(this.#scenario, timeouts.ms)
     const probe = records.pop()!
+    this.#sieve = undefined
     this.scheduler.after(0, undefined, () => void this.#faults.endAll())
+    if (this.#scenario.isLeftAlone) await this.#leaveAlone(sound, timeouts)
+    const { random, now } = this.scheduler
+    let boundMs = boundOf(this.#scenario, timeouts.ms)
     this.scheduler.after(100, undefined, () => {
       if (banksRepeat) for (const record of records) this.#submit(random.pick(sound), record, false)
       this.#submit(random.pick(sound), probe, random.chance(0.5))
@@ -240,6 +249,15 @@ class Schedule implements World {
         `${end === 'events' ? 'too many events' : `not decided everywhere within ${boundMs} ms of the end of all faults`}: ${where.join(', ')}`,
       )
     return { recoveryMs: undefined, boundMs }
+  }
+
+  async #leaveAlone(sound: readonly Validator[], timeouts: HealingTimeouts): Promise<void> {
+    // those that were down have no work until they have read their stores
+    await this.scheduler.run({ until: this.scheduler.now + 100 })
+    timeouts.follow()
+    // one that may not sign has no timer, and hears of a lost finalization only with the next block
+    const voters = sound.filter(one => !this.#faults.hasLostStore(one))
+    await this.#rest(voters, 4 * boundOf(this.#scenario, timeouts.ms))
   }
 
   /** I9: whatever a bank has signed, validators run out of work. */

@@ -77,6 +77,7 @@ function smallerThan(scenario: Scenario): Scenario[] {
     ...Object.entries(linkFaults).flatMap(([name, rate]) =>
       rate > 0 ? [{ linkFaults: { ...linkFaults, [name]: 0 } }] : [],
     ),
+    ...(scenario.sieve ? [{ sieve: undefined }] : []),
     ...(network.jitterMs > 0 ? [{ network: { ...network, jitterMs: 0 } }] : []),
     ...(scenario.skewMs.some(skew => skew !== 0) ? [{ skewMs: [] }] : []),
     ...(healMs > 200 ? [0.5, 0.8].map(share => ({ healMs: Math.ceil(healMs * share) })) : []),
