@@ -151,7 +151,7 @@ test(
 )
 
 test(
-  'down ends a runner whose validator was restarted, and up leaves out a vendor and an auditor that were revoked',
+  'down ends a runner whose validator was restarted, and up leaves out whom the authority has revoked or ended',
   async () => {
     const dir = path.join(home, 'revoked')
     const up = ['--dir', dir, 'testnet', 'up', '--validators', '1', '--vendors', '1']
@@ -159,11 +159,12 @@ test(
     await succeed('--dir', dir, 'testnet', 'restart', 'v1')
     for (const name of ['vendor-1', 'auditor'])
       await succeed('--dir', dir, 'authority', 'revoke', name, '--reason', 'x')
+    await succeed('--dir', dir, 'authority', 'end', 'bank', '--yes')
     await succeed('--dir', dir, 'testnet', 'down')
     await within('the runner ends', ended)
     const { exitCode, errors } = await mupib(...up, '--detach')
     await succeed('--dir', dir, 'testnet', 'down')
-    expect([exitCode, errors.match(/\S+(?=: left out)/g)]).toEqual([0, ['auditor', 'vendor-1']])
+    expect([exitCode, errors.match(/\S+(?=: left out)/g)]).toEqual([0, ['bank', 'auditor', 'vendor-1']])
   },
   2 * failureLimitMs,
 )

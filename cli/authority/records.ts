@@ -12,6 +12,7 @@ import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type Membership, type Revocation, type SignedRecord, verifyRecord } from '../../proto/records.ts'
 import { FieldReader } from '../shared/config.ts'
 import { readJson, removeFile, statOf, writeAtomic, writeOnce } from '../shared/files.ts'
+import { Members } from '../shared/members.ts'
 import { toJson } from '../shared/output.ts'
 import type { AuthorityHome } from './home.ts'
 
@@ -126,6 +127,14 @@ export const decidedMemberships = (
   decidedRecords(home, 'membership').flatMap(({ signed: { record }, certificate }) =>
     record.kind === 'membership' ? [{ record, certificate }] : [],
   )
+
+/** Returns the members and revocations as the register has them. */
+export function registeredMembers(home: AuthorityHome): Members {
+  const members = new Members(home.genesis)
+  for (const kind of ['membership', 'revocation'] as const)
+    for (const { signed } of decidedRecords(home, kind)) members.apply(signed.record)
+  return members
+}
 
 /** Returns the certificates that this authority revoked. */
 export const revokedCertificates = (home: AuthorityHome): Digest[] =>

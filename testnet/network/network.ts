@@ -1,6 +1,8 @@
 // Bringing a network up: its folders made if they are missing, its processes started together, each awaited by what it reports.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import { openAuthorityHome } from '../../cli/authority/home.ts'
+import { registeredMembers } from '../../cli/authority/records.ts'
 import { readOwnCertificate } from '../../cli/shared/actor-home.ts'
 import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
 import { checkFree } from '../../cli/shared/output-paths.ts'
@@ -209,6 +211,7 @@ function reportOf(network: NetworkFiles, processes: ReadonlyMap<string, StartedP
   const bank = http(network.bank)
   const auditor = http(network.auditor)
   const relay = network.relay && http(network.relay)
+  const hasServices = [...network.banks, ...network.auditors, ...network.vendors].some(http)
   const listed = (actors: readonly Actor[]) =>
     actors.map(actor => ({ name: actor.name, http: http(actor)?.http ?? '' }))
   return {
@@ -220,7 +223,7 @@ function reportOf(network: NetworkFiles, processes: ReadonlyMap<string, StartedP
     ...(relay ? { relay } : {}),
     ...(bank ? { bank } : {}),
     ...(auditor ? { auditor } : {}),
-    ...(bank ? { auditors: listed(network.auditors), vendors: listed(network.vendors) } : {}),
+    ...(hasServices ? { auditors: listed(network.auditors), vendors: listed(network.vendors) } : {}),
   }
 }
 
@@ -284,6 +287,17 @@ export async function upNetwork(
   }
 }
 
+/** Leaves out whom the authority has revoked or ended, if its key is here. No validator would answer such a member, or say why. */
+function withoutDead({ dir }: NetworkFiles, actors: readonly Actor[], progress: Progress): readonly Actor[] {
+  if (!fs.existsSync(path.join(dir, 'authority', 'key.json'))) return actors
+  const members = registeredMembers(openAuthorityHome({ dir }))
+  const dead = actors.filter(({ certificateFile }) =>
+    members.isDead(readOwnCertificate(certificateFile).facts.fingerprint),
+  )
+  for (const { name } of dead) progress(`${name}: left out, because it was revoked or its membership has ended`)
+  return actors.filter(actor => !dead.includes(actor))
+}
+
 /** Opens the parties' accounts. Returns those that have one: a revoked party must not keep the others from starting. */
 async function withAccounts(network: NetworkFiles, parties: readonly Actor[], progress: Progress): Promise<Actor[]> {
   const living: Actor[] = []
@@ -324,9 +338,11 @@ async function startNetwork(
     await startAll(network, [...relays, ...network.validators], progress, signal, onStarted)
     introduceValidators(network, processes)
     if (options.clients !== false) {
-      await startServices(network, network.banks, progress, signal, onStarted)
+      const banks = withoutDead(network, network.banks, progress)
+      await startServices(network, banks, progress, signal, onStarted)
       const parties = [...network.auditors, ...network.vendors].filter(({ name }) => !options.newcomers?.includes(name))
-      await startServices(network, await withAccounts(network, parties, progress), progress, signal, onStarted)
+      const living = await withAccounts({ ...network, banks }, withoutDead(network, parties, progress), progress)
+      await startServices(network, living, progress, signal, onStarted)
     }
     if (options.detach === true) await unlock()
     return { files: network, report: reportOf(network, processes), processes, stop }
