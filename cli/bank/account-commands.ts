@@ -1,4 +1,4 @@
-// The commands `bank open|accounts|deposit|statement|books`: accounts and what moved on them.
+// The commands `bank open|accounts|deposit|debit|statement|books`: accounts and what moved on them.
 import { randomUUID } from 'node:crypto'
 import { parseAmount } from '../../proto/money.ts'
 import { underWay } from '../shared/interrupt.ts'
@@ -29,7 +29,8 @@ const rowColumns: readonly Column<StatementRowJson>[] = [
 /** Adds the commands about accounts to `bank`. */
 export function addAccountCommands(bank: Command): void {
   addOpen(bank)
-  addDeposit(bank)
+  addCash(bank, 'deposit', 'book money that came in')
+  addCash(bank, 'debit', 'book money that is paid out, or take back a wrong deposit')
   addStatement(bank)
   addBooks(bank)
 }
@@ -58,12 +59,12 @@ function addOpen(bank: Command): void {
     })
 }
 
-function addDeposit(bank: Command): void {
+function addCash(bank: Command, kind: 'deposit' | 'debit', about: string): void {
   bank
-    .command('deposit <user> <amount>')
-    .description('book money that came in, in minor units; the same reference is booked once')
-    .option('--reference <text>', 'what names the deposit (default: a new name)')
-    .examples('mupib bank deposit alice 5000', 'mupib bank deposit alice 5000 --reference "transfer of 12 March"')
+    .command(`${kind} <user> <amount>`)
+    .description(`${about}, in minor units; the same reference is booked once`)
+    .option('--reference <text>', `what names the ${kind} (default: a new name)`)
+    .examples(`mupib bank ${kind} alice 5000`, `mupib bank ${kind} alice 5000 --reference "transfer of 12 March"`)
     .does(async (output, user: string, amount: string, options: { reference?: string }) => {
       const { accountOf } = await argumentsModule()
       // the service would answer with the pattern of its schema
@@ -73,9 +74,9 @@ function addDeposit(bank: Command): void {
       const hint = () => `it may be booked all the same: repeat it with ${again}`
       await withBank(output, async operations => {
         const account = await accountOf(operations, output.dir, user)
-        const deposited = await underWay(output, hint, () => operations.deposit(account, amount, reference))
+        const booked = await underWay(output, hint, () => operations[kind](account, amount, reference))
         output.result(
-          { ...deposited.account, reference },
+          { ...booked.account, reference },
           ({ name, balance }) => `the account of ${name} holds ${balance}`,
         )
       })

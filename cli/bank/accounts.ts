@@ -40,6 +40,7 @@ export const entryKinds = {
   recover: 9,
   move: 10,
   repay: 11,
+  debit: 12,
 } as const
 export type EntryKind = keyof typeof entryKinds
 
@@ -106,6 +107,10 @@ interface Occasion {
 /** A party deposits money. */
 export const depositEvent = ({ reference, time, amount }: Occasion, account: AccountId): BookedEvent =>
   event('deposit', '', reference, time, ...move('cash', account, amount))
+
+/** Money leaves the books: it is paid out, or its deposit was a mistake. */
+export const debitEvent = ({ reference, time, amount }: Occasion, account: AccountId): BookedEvent =>
+  event('debit', '', reference, time, ...move(account, 'cash', amount))
 
 /** Tokens are issued for an account's money. The reference is the order. */
 export const issueEvent = ({ reference, time, amount }: Occasion, account: AccountId): BookedEvent =>

@@ -13,7 +13,6 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { limits } from '../../proto/limits.ts'
 import type { Amount } from '../../proto/money.ts'
 import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
@@ -27,8 +26,9 @@ import type { GivenBack } from '../shared/payment.ts'
 import { reachLedger } from '../shared/reach-ledger.ts'
 import { nextInSequence, type OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
-import { type Account, partyRoles, type Redemption, referenceBytesMax, type Starts } from './account-store.ts'
-import { type AccountId, depositEvent } from './accounts.ts'
+import { type Account, partyRoles, type Redemption, type Starts } from './account-store.ts'
+import type { AccountId } from './accounts.ts'
+import { bookCash } from './cash.ts'
 import type { OpeningRequest } from './channel-rules.ts'
 import { Channels } from './channels.ts'
 import { Context } from './context.ts'
@@ -55,9 +55,6 @@ import {
 import { type BankRecords, type BankSequence, bankSequences, type Issued, type PaidOrder } from './store.ts'
 import { type TokenKnown, tokenStates } from './token-state.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './transfers.ts'
-
-/** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */
-const depositsMax = limits.amount / 2n
 
 /** What an auditor gets in addition to results. */
 interface SinceStart {
@@ -269,30 +266,15 @@ export class Bank {
       })
   }
 
-  /** Books a deposit, once for each reference. Throws `no_account`, `too_large`, `conflict`, `bad_input`. */
+  /** Books money that came in. Throws like `bookCash`. */
   deposit(key: AccountId, amount: Amount, reference: string): Promise<AccountWithBalance> {
-    const isReference =
-      reference !== '' && Buffer.byteLength(reference) <= referenceBytesMax && !/\p{Cc}/u.test(reference)
-    if (amount === 0n || !isReference)
-      return Promise.reject(
-        new MupibError('bad_input', `a deposit has an amount and a reference of up to ${referenceBytesMax} bytes`, {
-          field: amount === 0n ? 'amount' : 'reference',
-        }),
-      )
-    return this.#bringIn(key, async () => {
-      const { accounts } = this.#context
-      if (!accounts.account(key)) throw noAccountError(key)
-      // the first attempt may have gone to a key that was replaced since
-      const first = accounts.entryOf('deposit', '', reference)?.postings[1]?.account
-      const to = first !== undefined && accounts.heirOf(first) === key ? first : key
-      const draft = this.#context.draft()
-      const { outcome } = draft.post(depositEvent({ reference, time: Date.now(), amount }, to))
-      if (outcome === 'conflict')
-        throw new MupibError('conflict', `"${reference}" is another deposit`, { field: 'reference' })
-      if (outcome === 'too_large' || (outcome === 'booked' && -draft.balanceOf('cash') > depositsMax))
-        throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
-      await this.#context.write(draft.operations)
-    })
+    return this.#bringIn(key, () => bookCash(this.#context, { kind: 'deposit', key, amount, reference }))
+  }
+
+  /** Books money that goes out, or takes a deposit back. Throws like `bookCash`. */
+  async debit(key: AccountId, amount: Amount, reference: string): Promise<AccountWithBalance> {
+    await this.#context.books.run(() => bookCash(this.#context, { kind: 'debit', key, amount, reference }))
+    return this.account(key)
   }
 
   /**

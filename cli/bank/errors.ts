@@ -6,9 +6,9 @@ export const noAccountError = (account: AccountId): MupibError =>
   new MupibError('no_account', `${account} has no account at this bank`, { hint: 'mupib bank open USER', account })
 
 /** `needed` exceeds the balance. */
-export const fundsError = (balance: bigint, needed: bigint): MupibError =>
+export const fundsError = (balance: bigint, needed: bigint, hint = 'mupib bank deposit USER AMOUNT'): MupibError =>
   new MupibError('insufficient_funds', `${needed} are needed and the account holds ${balance}`, {
     balance: balance.toString(),
     needed: needed.toString(),
-    hint: 'mupib bank deposit USER AMOUNT',
+    hint,
   })

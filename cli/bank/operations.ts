@@ -52,6 +52,9 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     deposit: async (account: string, amount: string, reference: string) => ({
       account: accountToJson(await bank.deposit(account, parseAmount(amount), reference)),
     }),
+    debit: async (account: string, amount: string, reference: string) => ({
+      account: accountToJson(await bank.debit(account, parseAmount(amount), reference)),
+    }),
     issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(bank, request))), published: false }),
     async issueFinal(request: IssueJson): Promise<Json> {
       const handed = await bank.issueFinal(orderOf(bank, request))
@@ -78,6 +81,7 @@ function remoteBank(home: BankHome, base: string): BankOperations {
     open: certificate => call('POST', '/accounts', { certificate }),
     accounts: name => call('GET', name === undefined ? '/accounts' : `/accounts?name=${name}`),
     deposit: (account, amount, reference) => call('POST', '/deposits', { account, amount, reference }),
+    debit: (account, amount, reference) => call('POST', '/debits', { account, amount, reference }),
     issue: request => call('POST', '/issue?publish=0', request),
     issueFinal: request => call('POST', '/issue', request),
     publish: () => call('POST', '/publish', {}),

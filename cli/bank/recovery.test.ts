@@ -92,6 +92,7 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
   await openAccount(bank, net, 'user', 'bob', 5, bob)
   const lacking = { code: 'insufficient_funds' }
   await expect(bank.issueFinal({ holder: bob.publicKey, count: 1 })).rejects.toMatchObject(lacking)
+  await expect(bank.debit(toHex(bob.publicKey), createAmount(1n), 'out')).rejects.toMatchObject(lacking)
   // once the lost deposit is booked again, the bank pays what it owed
   await bank.deposit(toHex(bob.publicKey), createAmount(35n), 'the rest')
   expect([balance(alice), balance(bob), balance(shop)]).toEqual([55n, 34n, 21n])

@@ -60,6 +60,7 @@ describe('who may ask what', () => {
     for (const [by, method, path, given] of [
       [vendor, 'POST', '/withdrawals', { order: order(1), count: 1 }],
       [user, 'POST', '/deposits', { account: keyText(user), amount: '5', reference: 'mine' }],
+      [user, 'POST', '/debits', { account: keyText(vendor), amount: '5', reference: 'theirs' }],
       [user, 'POST', '/accounts', { certificate: certificateToText(user.certificate) }],
       [user, 'GET', '/accounts', undefined],
       [user, 'GET', '/books', undefined],
@@ -137,6 +138,7 @@ describe('who may ask what', () => {
         "/channels",
         "/channels/{channel}",
         "/channels/{channel}/close",
+        "/debits",
         "/deposits",
         "/issue",
         "/members",

@@ -23,6 +23,11 @@ import { statementRowsMax } from './json.ts'
 import { misconducts } from './reputation-store.ts'
 
 const account = object({ key: hex(32), name: text, role: { type: 'string', enum: partyRoles }, balance: amount })
+const cashOrder = object({
+  account: hex(32),
+  amount,
+  reference: { type: 'string', minLength: 1, maxLength: referenceBytesMax, pattern: '^\\P{Cc}+$' },
+})
 
 const group = object({
   bank: hex(32),
@@ -134,13 +139,8 @@ export const bankSchemas = {
     querystring: object({}, { name: text }),
   }),
   account: route('the own account', account),
-  deposit: route('books money that came in, once for each reference', object({ account }), {
-    body: object({
-      account: hex(32),
-      amount,
-      reference: { type: 'string', minLength: 1, maxLength: referenceBytesMax, pattern: '^\\P{Cc}+$' },
-    }),
-  }),
+  deposit: route('books money that came in, once for each reference', object({ account }), { body: cashOrder }),
+  debit: route('books money that goes out, once for each reference', object({ account }), { body: cashOrder }),
   withdrawal: route(
     'tokens for money of the own account; answers once their publication is final',
     object({ order, ...handedOut, balance: amount }),

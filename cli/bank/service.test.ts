@@ -82,6 +82,21 @@ describe('accounts', () => {
     )
   })
 
+  it('pay each debit once, also across a new key, and never more than they hold', async () => {
+    const first = await identify(served.net, 'user', 'dora', userKey('dora'))
+    const next = await identify(served.net, 'user', 'dora', userKey('dora 2'), [keyText(first)])
+    const debit = (of: typeof first, amount: string, reference: string) =>
+      served.ask(served.operator, 'POST', '/debits', { account: keyText(of), amount, reference })
+    await served.open(first)
+    await served.bank.deposit(keyText(first), createAmount(70n), 'wire 1')
+    await expect(debit(first, '71', 'wire 1')).rejects.toMatchObject({ code: 'insufficient_funds' })
+    expect(await debit(first, '50', 'wire 1')).toMatchObject({ account: { balance: '20' } })
+    await expect(debit(first, '5', 'wire 1')).rejects.toMatchObject({ code: 'conflict' })
+    await served.open(next)
+    expect(await debit(next, '50', 'wire 1')).toMatchObject({ account: { balance: '20' } })
+    expect((await served.bank.books()).check.faults).toEqual([])
+  })
+
   it('take each deposit once, up to 2^63 - 1', async () => {
     const user = await served.party('user')
     const account = keyText(user)

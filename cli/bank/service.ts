@@ -191,18 +191,19 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
 }
 
 function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, bank: Bank): void {
-  const { openAccount, accounts, deposit, books } = bankSchemas
+  const { openAccount, accounts, books } = bankSchemas
   server.post<{ Body: { certificate: string } }>('/accounts', { schema: openAccount }, request =>
     operations.open(request.body.certificate),
   )
   server.get<{ Querystring: { name?: string } }>('/accounts', { ...operatorScan, schema: accounts }, request =>
     operations.accounts(request.query.name),
   )
-  server.post<{ Body: { account: string; amount: string; reference: string } }>(
-    '/deposits',
-    { schema: deposit },
-    ({ body }) => operations.deposit(body.account, body.amount, body.reference),
-  )
+  for (const kind of ['deposit', 'debit'] as const)
+    server.post<{ Body: { account: string; amount: string; reference: string } }>(
+      `/${kind}s`,
+      { schema: bankSchemas[kind] },
+      ({ body }) => operations[kind](body.account, body.amount, body.reference),
+    )
   server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
   server.get<{ Params: { record: string } }>('/redemptions/:record', { schema: bankSchemas.paidFor }, ({ params }) => {
     const redemption = bank.redemption(params.record)

@@ -83,14 +83,21 @@ it('refunds an order once, although a thief has published its tokens and had the
   expect(balance(accomplice)).toBe(50n)
 })
 
-it('recovers after a thief has filled the books with a deposit', async () => {
+it('recovers after a thief has filled the books with a deposit, and takes that back', async () => {
   const { key } = await openAccount(world.bank, world.net, 'user', 'anybody')
   const { cash } = (await world.bank.books()).own
   const fill = (upTo: bigint) => world.bank.deposit(toHex(key.publicKey), createAmount(upTo + cash), 'thief')
   await expect(fill(limits.amount)).rejects.toMatchObject({ code: 'too_large' })
   await fill(limits.amount / 2n)
-  thiefPublishes()
+  thiefPublishes({ hashes: new Uint8Array(64) })
   await replaceKey()
+  const account = toHex(key.publicKey)
+  const deposit = () => world.bank.deposit(account, createAmount(5n), 'honest')
+  await expect(deposit()).rejects.toMatchObject({ code: 'too_large' })
+  // also while the books hold more than deposits may
+  await world.bank.debit(account, createAmount(1n), 'a part')
+  await world.bank.debit(account, createAmount(balance(key.publicKey)), 'the rest')
+  expect(await deposit()).toMatchObject({ balance: 5n })
 })
 
 it('an auditor repeats the orders that a thief has confirmed', async () => {

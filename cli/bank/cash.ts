@@ -1,0 +1,49 @@
+// Money that enters or leaves the books on the operator's word.
+import { MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
+import type { Amount } from '../../proto/money.ts'
+import { referenceBytesMax } from './account-store.ts'
+import { type AccountId, debitEvent, depositEvent } from './accounts.ts'
+import type { Context } from './context.ts'
+import { fundsError, noAccountError } from './errors.ts'
+
+/** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */
+const depositsMax = limits.amount / 2n
+
+const events = { deposit: depositEvent, debit: debitEvent } as const
+
+interface CashOrder {
+  readonly kind: keyof typeof events
+  readonly key: AccountId
+  readonly amount: Amount
+  readonly reference: string
+}
+
+/**
+ * Books a deposit or a debit, once for each reference. Call it only in a turn of `books`. Throws `bad_input`,
+ * `no_account`, `conflict`, `too_large`, `insufficient_funds`.
+ */
+export async function bookCash(context: Context, { kind, key, amount, reference }: CashOrder): Promise<void> {
+  const { accounts } = context
+  const isReference =
+    reference !== '' && Buffer.byteLength(reference) <= referenceBytesMax && !/\p{Cc}/u.test(reference)
+  if (amount === 0n || !isReference)
+    throw new MupibError('bad_input', `a ${kind} has an amount and a reference of up to ${referenceBytesMax} bytes`, {
+      field: amount === 0n ? 'amount' : 'reference',
+    })
+  if (!accounts.account(key)) throw noAccountError(key)
+  // the first attempt may have named a key that was replaced since
+  const first = accounts.entryOf(kind, '', reference)?.postings.find(({ account }) => account !== 'cash')?.account
+  const account = first !== undefined && accounts.heirOf(first) === key ? first : key
+  const draft = context.draft()
+  const { outcome } = draft.post(events[kind]({ reference, time: Date.now(), amount }, account))
+  if (outcome === 'repeated') return
+  if (outcome === 'conflict')
+    throw new MupibError('conflict', `"${reference}" is another ${kind}`, { field: 'reference' })
+  if (outcome === 'insufficient_funds')
+    throw fundsError(draft.balanceOf(key), amount, 'tokens and channels do not count: mupib bank statement USER')
+  if (kind === 'debit') await context.checkUnpledged(key, amount)
+  else if (outcome === 'too_large' || -draft.balanceOf('cash') > depositsMax)
+    throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
+  await context.write(draft.operations)
+}
