@@ -16,6 +16,7 @@ import { FieldReader } from '../shared/config.ts'
 import { certificateBytes, certificateToText } from '../shared/identity.ts'
 import { toJson } from '../shared/output.ts'
 import { groupFromJson, groupToJson } from '../shared/payment.ts'
+import type { WalletBook } from './book.ts'
 import { type Entry, entryFromJson, entryToJson } from './entries.ts'
 import { noTotals, type OwnToken, type TokenState, tokenName } from './rules.ts'
 import { anyIndex, type KeptGroup, type WalletStore } from './store.ts'
@@ -47,14 +48,26 @@ const keyBytes = 32
 const ivBytes = 12
 const saltBytes = 16
 
+/** Reads the book as it is at one moment. The wallet goes on meanwhile, and its memory is ahead of its store. */
+async function momentOf(book: WalletBook) {
+  for (;;) {
+    const { openEntries: open, auditorsToAsk, totals } = book
+    const tokens = [...book.tokens.values()]
+    await book.written()
+    const [stranded, kept] = [await book.strandedPayments(), await book.store.groups()]
+    // the groups would name tokens that the backup lacks, and a restored wallet would never take those (U7)
+    if (book.totals.received !== totals.received) continue
+    const closed = stranded.filter(({ number }) => !open.some(entry => entry.number === number))
+    return { tokens, kept, entries: [...closed, ...open], formerAuditors: auditorsToAsk.slice(1) }
+  }
+}
+
 /** Returns the text of a wallet's backup. */
 export async function backupText({ home, book }: Wallet, passphrase?: string): Promise<string> {
   const nameOf = ({ bank, publication }: TokenGroup): string => `${bank}-${publication}`
-  const stranded = await book.strandedPayments()
-  const kept = await book.store.groups()
-  const [, ...formerAuditors] = book.auditorsToAsk
+  const { tokens: own, kept, entries, formerAuditors } = await momentOf(book)
   const held = new Map(kept.map(({ group }) => [nameOf(group), [] as OwnToken[]]))
-  for (const token of book.tokens.values()) held.get(nameOf(token.group))!.push(token)
+  for (const token of own) held.get(nameOf(token.group))!.push(token)
   const groups = kept
     .map(each => ({ ...each, tokens: held.get(nameOf(each.group))! }))
     .filter(({ group, tokens }) => tokens.length > 0 || group.expiry > Date.now())
@@ -73,7 +86,7 @@ export async function backupText({ home, book }: Wallet, passphrase?: string): P
       ranges,
       tokens: tokens.map(({ index, signature, state }) => ({ index, signature, ...state })),
     })),
-    entries: [...stranded, ...book.openEntries].map(entryToJson),
+    entries: entries.map(entryToJson),
   }
   const text = toJson(content)
   return `${passphrase === undefined ? text : encrypt(text, passphrase)}\n`

@@ -141,6 +141,8 @@ export class WalletBook {
 
   /** Returns payments whose auditor has ended without a final answer, and may have used tokens that are still here (U4). */
   async strandedPayments(): Promise<PaymentEntry[]> {
+    // their tokens show in memory before the entry is on disk
+    await this.written()
     const found: PaymentEntry[] = []
     for await (const entry of this.store.newest(Number.POSITIVE_INFINITY)) {
       if (entry.kind !== 'payment' || entry.state !== 'declined') continue
