@@ -159,12 +159,23 @@ test(
     await succeed('--dir', dir, 'testnet', 'restart', 'v1')
     for (const name of ['vendor-1', 'auditor'])
       await succeed('--dir', dir, 'authority', 'revoke', name, '--reason', 'x')
-    await succeed('--dir', dir, 'authority', 'end', 'bank', '--yes')
     await succeed('--dir', dir, 'testnet', 'down')
     await within('the runner ends', ended)
-    const { exitCode, errors } = await mupib(...up, '--detach')
+    const leftOut = async () => {
+      const { exitCode, errors } = await mupib(...up, '--detach')
+      return [exitCode, errors.match(/\S+(?=: left out)/g)]
+    }
+    // the bank knows of these as well
+    const damaged = path.join(dir, 'authority', 'records', 'revocation-3.json')
+    fs.writeFileSync(damaged, '{')
+    const byBank = await leftOut()
+    fs.rmSync(damaged)
+    await mupib('--dir', dir, 'authority', 'end', 'bank')
     await succeed('--dir', dir, 'testnet', 'down')
-    expect([exitCode, errors.match(/\S+(?=: left out)/g)]).toEqual([0, ['bank', 'auditor', 'vendor-1']])
+    const byAuthority = await leftOut()
+    await succeed('--dir', dir, 'testnet', 'down')
+    expect(byBank).toEqual([0, ['auditor', 'vendor-1']])
+    expect(byAuthority).toEqual([0, ['bank', 'auditor', 'vendor-1']])
   },
   2 * failureLimitMs,
 )

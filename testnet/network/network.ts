@@ -287,15 +287,20 @@ export async function upNetwork(
   }
 }
 
-/** Leaves out whom the authority has revoked or ended, if its key is here. No validator would answer such a member, or say why. */
-function withoutDead({ dir }: NetworkFiles, actors: readonly Actor[], progress: Progress): readonly Actor[] {
-  if (!fs.existsSync(path.join(dir, 'authority', 'key.json'))) return actors
-  const members = registeredMembers(openAuthorityHome({ dir }))
-  const dead = actors.filter(({ certificateFile }) =>
-    members.isDead(readOwnCertificate(certificateFile).facts.fingerprint),
-  )
-  for (const { name } of dead) progress(`${name}: left out, because it was revoked or its membership has ended`)
-  return actors.filter(actor => !dead.includes(actor))
+/** Returns whom the authority has revoked or ended, if its folder tells. No validator would answer such a member, or say why. */
+function deadParties({ dir, banks, auditors, vendors }: NetworkFiles, progress: Progress): Actor[] {
+  try {
+    const members = registeredMembers(openAuthorityHome({ dir }))
+    const dead = [...banks, ...auditors, ...vendors].filter(({ certificateFile }) =>
+      members.isDead(readOwnCertificate(certificateFile).facts.fingerprint),
+    )
+    for (const { name } of dead) progress(`${name}: left out, because it was revoked or its membership has ended`)
+    return dead
+  } catch (error) {
+    if (!(error instanceof MupibError)) throw error
+    progress(`starting without a list of who was revoked: ${error.message}`)
+    return []
+  }
 }
 
 /** Opens the parties' accounts. Returns those that have one: a revoked party must not keep the others from starting. */
@@ -338,10 +343,13 @@ async function startNetwork(
     await startAll(network, [...relays, ...network.validators], progress, signal, onStarted)
     introduceValidators(network, processes)
     if (options.clients !== false) {
-      const banks = withoutDead(network, network.banks, progress)
+      const dead = deadParties(network, progress)
+      const banks = network.banks.filter(bank => !dead.includes(bank))
       await startServices(network, banks, progress, signal, onStarted)
-      const parties = [...network.auditors, ...network.vendors].filter(({ name }) => !options.newcomers?.includes(name))
-      const living = await withAccounts({ ...network, banks }, withoutDead(network, parties, progress), progress)
+      const parties = [...network.auditors, ...network.vendors].filter(
+        party => !dead.includes(party) && !options.newcomers?.includes(party.name),
+      )
+      const living = await withAccounts({ ...network, banks }, parties, progress)
       await startServices(network, living, progress, signal, onStarted)
     }
     if (options.detach === true) await unlock()
