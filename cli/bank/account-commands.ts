@@ -74,10 +74,15 @@ function addCash(bank: Command, kind: 'deposit' | 'debit', about: string): void 
       const hint = () => `it may be booked all the same: repeat it with ${again}`
       await withBank(output, async operations => {
         const account = await accountOf(operations, output.dir, user)
-        const booked = await underWay(output, hint, () => operations[kind](account, amount, reference))
+        const { account: after, bookedBefore } = await underWay(output, hint, () =>
+          operations[kind](account, amount, reference),
+        )
+        const what = bookedBefore
+          ? `nothing has moved: "${reference}" was booked at ${bookedBefore}`
+          : `booked as "${reference}"`
         output.result(
-          { ...booked.account, reference },
-          ({ name, balance }) => `the account of ${name} holds ${balance}`,
+          { ...after, reference, bookedBefore },
+          ({ name, balance }) => `${what}; the account of ${name} holds ${balance}`,
         )
       })
     })

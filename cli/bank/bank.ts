@@ -70,6 +70,8 @@ export interface BankOptions {
   readonly policy?: IssuePolicy
   /** Continue from the ledger although the store is an old copy. */
   readonly recover?: boolean
+  /** False turns away new orders and channels, while the operator books what an old copy lacks. */
+  readonly spending?: boolean
   readonly log?: PartyLog
   /** Used instead of the home's store. */
   readonly database?: Database
@@ -94,6 +96,12 @@ export interface IssueRequest {
 
 export interface AccountWithBalance extends Account {
   readonly balance: bigint
+}
+
+/** An account after a deposit or a debit. */
+export interface CashBooked extends AccountWithBalance {
+  /** If nothing has moved, because the reference was booked already: when, in milliseconds since 1970. */
+  readonly bookedBefore: number | undefined
 }
 
 export class Bank {
@@ -169,7 +177,7 @@ export class Bank {
     const { home, log = () => {}, recover = false } = options
     const database =
       options.database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
-    const context = new Context(home, database, log)
+    const context = new Context(home, database, log, options.spending)
     const book = await MemberBook.open(home.members, database)
     let client: LedgerClient | undefined
     let follower: MemberFollower | undefined
@@ -210,20 +218,21 @@ export class Bank {
    */
   async openAccount(certificate: Certificate): Promise<AccountWithBalance> {
     const key = this.accountOf(certificate)
-    return this.#bringIn(key, () => openAccount(this.#context, certificate))
+    await this.#bringIn(key, () => openAccount(this.#context, certificate))
+    return this.account(key)
   }
 
   /**
    * Does the work, and then pays what was waiting for it: tokens and channels of a lost store may need the new
    * account or money.
    */
-  async #bringIn(key: AccountId, work: () => Promise<void>): Promise<AccountWithBalance> {
-    await this.#context.books.run(async () => {
-      await work()
+  #bringIn<T>(key: AccountId, work: () => Promise<T>): Promise<T> {
+    return this.#context.books.run(async () => {
+      const result = await work()
       // do this in the same turn, before the money can be spent on anything else
       await this.#channels.settleLost([key])
+      return result
     })
-    return this.account(key)
   }
 
   /** A refund may be what tokens or channels of a lost store wait for. The sequence that brought it need not wait. */
@@ -267,14 +276,19 @@ export class Bank {
   }
 
   /** Books money that came in. Throws like `bookCash`. */
-  deposit(key: AccountId, amount: Amount, reference: string): Promise<AccountWithBalance> {
-    return this.#bringIn(key, () => bookCash(this.#context, { kind: 'deposit', key, amount, reference }))
+  async deposit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
+    const bookedBefore = await this.#bringIn(key, () =>
+      bookCash(this.#context, { kind: 'deposit', key, amount, reference }),
+    )
+    return { ...this.account(key), bookedBefore }
   }
 
   /** Books money that goes out, or takes a deposit back. Throws like `bookCash`. */
-  async debit(key: AccountId, amount: Amount, reference: string): Promise<AccountWithBalance> {
-    await this.#context.books.run(() => bookCash(this.#context, { kind: 'debit', key, amount, reference }))
-    return this.account(key)
+  async debit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
+    const bookedBefore = await this.#context.books.run(() =>
+      bookCash(this.#context, { kind: 'debit', key, amount, reference }),
+    )
+    return { ...this.account(key), bookedBefore }
   }
 
   /**

@@ -20,10 +20,13 @@ interface CashOrder {
 }
 
 /**
- * Books a deposit or a debit, once for each reference. Call it only in a turn of `books`. Throws `bad_input`,
- * `no_account`, `conflict`, `too_large`, `insufficient_funds`.
+ * Books a deposit or a debit, once for each reference. For a repeat, returns when it was booked, in milliseconds since
+ * 1970. Call it only in a turn of `books`. Throws `bad_input`, `no_account`, `conflict`, `too_large`, `insufficient_funds`.
  */
-export async function bookCash(context: Context, { kind, key, amount, reference }: CashOrder): Promise<void> {
+export async function bookCash(
+  context: Context,
+  { kind, key, amount, reference }: CashOrder,
+): Promise<number | undefined> {
   const { accounts } = context
   const isReference =
     reference !== '' && Buffer.byteLength(reference) <= referenceBytesMax && !/\p{Cc}/u.test(reference)
@@ -32,12 +35,13 @@ export async function bookCash(context: Context, { kind, key, amount, reference 
       field: amount === 0n ? 'amount' : 'reference',
     })
   if (!accounts.account(key)) throw noAccountError(key)
+  const known = accounts.entryOf(kind, '', reference)
   // the first attempt may have named a key that was replaced since
-  const first = accounts.entryOf(kind, '', reference)?.postings.find(({ account }) => account !== 'cash')?.account
+  const first = known?.postings.find(({ account }) => account !== 'cash')?.account
   const account = first !== undefined && accounts.heirOf(first) === key ? first : key
   const draft = context.draft()
   const { outcome } = draft.post(events[kind]({ reference, time: Date.now(), amount }, account))
-  if (outcome === 'repeated') return
+  if (outcome === 'repeated') return known!.time
   if (outcome === 'conflict')
     throw new MupibError('conflict', `"${reference}" is another ${kind}`, { field: 'reference' })
   if (outcome === 'insufficient_funds')
@@ -46,4 +50,5 @@ export async function bookCash(context: Context, { kind, key, amount, reference 
   else if (outcome === 'too_large' || -draft.balanceOf('cash') > depositsMax)
     throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
   await context.write(draft.operations)
+  return undefined
 }

@@ -125,7 +125,7 @@ export class Channels implements ChannelOwner {
     checkOpening(request, { network: home.network, certificates }, now)
     await this.#checkParty(terms.client, 'client')
     await this.#checkParty(terms.vendor, 'vendor')
-    await this.#context.checkUnpledged(toHex(terms.client), channelEscrow(terms))
+    await this.#context.checkSpendable(toHex(terms.client), channelEscrow(terms))
     this.#context.shares.check(toHex(terms.client))
     this.#unsettled.checkRoom(terms.client)
     const signatures = { ...request.signatures, bank: signChannel(channel, 'bank', home.key) }

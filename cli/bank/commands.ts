@@ -3,10 +3,11 @@ import { randomBytes } from 'node:crypto'
 import { limits } from '../../proto/limits.ts'
 import { exitCodes } from '../shared/errors.ts'
 import { underWay } from '../shared/interrupt.ts'
-import { type Output, pairs, short, table } from '../shared/output.ts'
+import { pairs, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import { addAccountCommands } from './account-commands.ts'
 import { withBank } from './lazy.ts'
+import type { ServeOptions } from './serve.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const argumentsModule = () => import('./arguments.ts')
@@ -19,11 +20,6 @@ interface PublicationRow {
   readonly payBy: string
 }
 
-async function serve(output: Output, options: { recover?: boolean }): Promise<void> {
-  const { serveBank } = await import('./serve.ts')
-  await serveBank(output, options.recover === true)
-}
-
 /** Adds `bank` with its subcommands. */
 export function addBankCommands(program: Command): void {
   const bank = program.command('bank').description('accounts and tokens: issue, publish, take back')
@@ -31,8 +27,9 @@ export function addBankCommands(program: Command): void {
     .command('serve')
     .description('run the bank until Ctrl-C')
     .option('--recover', 'go on from the ledger where the store is an old copy')
-    .examples('mupib bank serve --dir .mupib')
-    .does((output, options: { recover?: boolean }) => serve(output, options))
+    .option('--no-spending', 'issue no tokens and open no channels, while you book what an old copy lacks')
+    .examples('mupib bank serve --dir .mupib', 'mupib bank serve --recover --no-spending')
+    .does(async (output, options: ServeOptions) => (await import('./serve.ts')).serveBank(output, options))
   addAccountCommands(bank)
   addIssue(bank)
   addPublish(bank)

@@ -6,6 +6,7 @@ import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { Turn } from '../../node/turn.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecordAnswer } from '../../proto/wire/client-messages.ts'
@@ -43,11 +44,13 @@ export class Context {
   readonly #failure = withResolvers<never>()
   /** Rejects if the bank cannot continue because a write failed. */
   readonly failed = this.#failure.promise
+  readonly #allowsSpending: boolean
   readonly #database: Database
   readonly #keys: readonly Uint8Array[]
   readonly #check = createSignatureCheck()
 
-  constructor(home: BankHome, database: Database, log: PartyLog) {
+  constructor(home: BankHome, database: Database, log: PartyLog, allowsSpending = true) {
+    this.#allowsSpending = allowsSpending
     this.home = home
     this.log = log
     this.tokens = new BankStore(database)
@@ -69,6 +72,14 @@ export class Context {
   /** Verifies a certified answer that somebody brings. Throws `bad_proof`, `malformed`. */
   readAnswer(bytes: Uint8Array): ReturnType<typeof verifyAnswer> {
     return verifyAnswer(decodeRecordAnswer(bytes), this.home.network, this.#keys, this.#check)
+  }
+
+  /** Checks that a customer may put this much into tokens or a channel. Throws `stopped`, and like `checkUnpledged`. */
+  checkSpendable(account: AccountId, amount: bigint): Promise<void> {
+    if (this.#allowsSpending) return this.checkUnpledged(account, amount)
+    throw new MupibError('stopped', 'the bank issues no tokens and opens no channels while its books are put right', {
+      hint: 'try again later; its operator has started it with --no-spending',
+    })
   }
 
   /**

@@ -86,7 +86,7 @@ export class Issuing {
     const draft = this.#context.draft()
     const amount = this.#value * BigInt(order.count)
     if (amount > limits.amount) throw fundsError(draft.balanceOf(account), amount)
-    await this.#context.checkUnpledged(account, amount)
+    await this.#context.checkSpendable(account, amount)
     const time = Date.now()
     const posted = draft.post(issueEvent({ reference: order.order, time, amount: createAmount(amount) }, account))
     if (posted.outcome === 'no_account') throw noAccountError(account)

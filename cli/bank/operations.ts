@@ -1,6 +1,7 @@
 // A bank's operations for its operator: at the running service, or in this process on the bank's store.
 import { bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import { parseAmount } from '../../proto/money.ts'
+import { isoTime } from '../../proto/time.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
 import { ownService } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
@@ -8,7 +9,7 @@ import { type Json, type Output, plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
 import { commandReachMs } from '../shared/reach-ledger.ts'
 import { partyRoles } from './account-store.ts'
-import type { Bank } from './bank.ts'
+import type { Bank, CashBooked } from './bank.ts'
 import { type BankHome, openBankHome } from './home.ts'
 import {
   accountToJson,
@@ -38,6 +39,11 @@ function orderOf(bank: Bank, { holder, count, order }: IssueJson) {
   return { holder: bytesOfHex(holder), count, ...(order === undefined ? {} : { order }) }
 }
 
+const cashToJson = ({ bookedBefore, ...account }: CashBooked) => ({
+  account: accountToJson(account),
+  ...(bookedBefore !== undefined && { bookedBefore: isoTime(bookedBefore) }),
+})
+
 /** Creates the operations on a bank that runs in this process. */
 export function bankOperations(bank: Bank, checks: CertificateChecks) {
   return {
@@ -49,12 +55,10 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     accounts: async (name?: string) => ({
       accounts: (name === undefined ? await bank.accounts() : bank.accountsNamed(name)).map(accountToJson),
     }),
-    deposit: async (account: string, amount: string, reference: string) => ({
-      account: accountToJson(await bank.deposit(account, parseAmount(amount), reference)),
-    }),
-    debit: async (account: string, amount: string, reference: string) => ({
-      account: accountToJson(await bank.debit(account, parseAmount(amount), reference)),
-    }),
+    deposit: async (account: string, amount: string, reference: string) =>
+      cashToJson(await bank.deposit(account, parseAmount(amount), reference)),
+    debit: async (account: string, amount: string, reference: string) =>
+      cashToJson(await bank.debit(account, parseAmount(amount), reference)),
     issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(bank, request))), published: false }),
     async issueFinal(request: IssueJson): Promise<Json> {
       const handed = await bank.issueFinal(orderOf(bank, request))

@@ -211,3 +211,22 @@ it('goes on from nothing but the ledger, and hears again who its customers are',
   const { faults } = (await bank.books()).check
   expect(faults).toContainEqual(expect.stringContaining(`open the account of vendor ${toHex(shop.publicKey)}`))
 })
+
+it('lets nobody spend what was paid out since the copy, while that is booked again', async () => {
+  const gina = userKey('gina')
+  const store = path.join(folder, 'store')
+  const payOut = () => bank.debit(toHex(gina.publicKey), createAmount(40n), 'wire')
+  await openAccount(bank, net, 'user', 'gina', 40, gina)
+  await openAccount(bank, net, 'vendor', 'shop', 0, shop)
+  await bank.close()
+  keepCopy(store)
+  await open()
+  await payOut()
+  await bank.close()
+  restoreCopy(store)
+
+  bank = await Bank.open({ home: openBankHome(folder), recover: true, spending: false })
+  await expect(bank.issue({ holder: gina.publicKey, count: 1 })).rejects.toMatchObject({ code: 'stopped' })
+  await expect(bank.openChannel(agree(gina))).rejects.toMatchObject({ code: 'stopped' })
+  expect(await payOut()).toMatchObject({ balance: 0n, bookedBefore: undefined })
+})

@@ -23,6 +23,7 @@ import { statementRowsMax } from './json.ts'
 import { misconducts } from './reputation-store.ts'
 
 const account = object({ key: hex(32), name: text, role: { type: 'string', enum: partyRoles }, balance: amount })
+const cashBooked = object({ account }, { bookedBefore: time })
 const cashOrder = object({
   account: hex(32),
   amount,
@@ -139,8 +140,8 @@ export const bankSchemas = {
     querystring: object({}, { name: text }),
   }),
   account: route('the own account', account),
-  deposit: route('books money that came in, once for each reference', object({ account }), { body: cashOrder }),
-  debit: route('books money that goes out, once for each reference', object({ account }), { body: cashOrder }),
+  deposit: route('books money that came in, once for each reference', cashBooked, { body: cashOrder }),
+  debit: route('books money that goes out, once for each reference', cashBooked, { body: cashOrder }),
   withdrawal: route(
     'tokens for money of the own account; answers once their publication is final',
     object({ order, ...handedOut, balance: amount }),

@@ -7,13 +7,19 @@ import { runOnce } from '../shared/run-file.ts'
 import { type BankHome, openBankHome } from './home.ts'
 import { issuePolicyOf } from './policy.ts'
 
-/** Runs the bank until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
-export async function serveBank(output: Output, recover: boolean): Promise<void> {
-  const home = openBankHome(output.dir)
-  await runOnce(home.runFile, () => serve(home, output, recover))
+/** See `BankOptions`. */
+export interface ServeOptions {
+  readonly recover?: boolean
+  readonly spending: boolean
 }
 
-async function serve(home: BankHome, output: Output, recover: boolean): Promise<void> {
+/** Runs the bank until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
+export async function serveBank(output: Output, options: ServeOptions): Promise<void> {
+  const home = openBankHome(output.dir)
+  await runOnce(home.runFile, () => serve(home, output, options))
+}
+
+async function serve(home: BankHome, output: Output, { recover = false, spending }: ServeOptions): Promise<void> {
   const [{ askingLedger, serveParty }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
     import('../shared/serve.ts'),
     import('./bank.ts'),
@@ -24,7 +30,11 @@ async function serve(home: BankHome, output: Output, recover: boolean): Promise<
     const checks = new CertificateChecks(home.roots, home.members)
     const policy = issuePolicyOf(home, checks)
     const { idleMs } = home.genesis.timing
-    const bank = await askingLedger(output, log => Bank.open({ home, policy, recover, log }), { recover, idleMs, log })
+    const bank = await askingLedger(output, log => Bank.open({ home, policy, recover, spending, log }), {
+      recover,
+      idleMs,
+      log,
+    })
     return {
       title: 'the bank',
       server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),

@@ -90,11 +90,22 @@ describe('accounts', () => {
     await served.open(first)
     await served.bank.deposit(keyText(first), createAmount(70n), 'wire 1')
     await expect(debit(first, '71', 'wire 1')).rejects.toMatchObject({ code: 'insufficient_funds' })
-    expect(await debit(first, '50', 'wire 1')).toMatchObject({ account: { balance: '20' } })
+    expect(await debit(first, '50', 'wire 1')).toEqual({ account: expect.objectContaining({ balance: '20' }) })
     await expect(debit(first, '5', 'wire 1')).rejects.toMatchObject({ code: 'conflict' })
     await served.open(next)
-    expect(await debit(next, '50', 'wire 1')).toMatchObject({ account: { balance: '20' } })
+    expect(await debit(next, '50', 'wire 1')).toMatchObject({
+      account: { balance: '20' },
+      bookedBefore: expect.any(String),
+    })
     expect((await served.bank.books()).check.faults).toEqual([])
+  })
+
+  it('pay no debit that was signed before the start, which may have been refused then', async () => {
+    const account = keyText(await served.party('vendor', 9n))
+    const start = vi.spyOn(served.bank, 'startedAt', 'get').mockReturnValue(Date.now() + 200_000)
+    const asked = served.ask(served.operator, 'POST', '/debits', { account, amount: '9', reference: 'recorded' })
+    await expect(asked.finally(() => start.mockRestore())).rejects.toMatchObject({ code: 'rate_limited' })
+    expect(served.bank.account(account).balance).toBe(9n)
   })
 
   it('take each deposit once, up to 2^63 - 1', async () => {

@@ -46,6 +46,8 @@ const workOf = {
   transfer: (body: unknown): number => (body as { transfers: readonly unknown[] }).transfers.length,
 } as const
 
+type CashJson = Readonly<Record<'account' | 'amount' | 'reference', string>>
+
 interface StatementQuery {
   readonly format?: 'json' | 'csv'
   readonly after?: string
@@ -191,19 +193,23 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
 }
 
 function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, bank: Bank): void {
-  const { openAccount, accounts, books } = bankSchemas
+  const { openAccount, accounts, deposit, debit, books } = bankSchemas
   server.post<{ Body: { certificate: string } }>('/accounts', { schema: openAccount }, request =>
     operations.open(request.body.certificate),
   )
   server.get<{ Querystring: { name?: string } }>('/accounts', { ...operatorScan, schema: accounts }, request =>
     operations.accounts(request.query.name),
   )
-  for (const kind of ['deposit', 'debit'] as const)
-    server.post<{ Body: { account: string; amount: string; reference: string } }>(
-      `/${kind}s`,
-      { schema: bankSchemas[kind] },
-      ({ body }) => operations[kind](body.account, body.amount, body.reference),
-    )
+  server.post<{ Body: CashJson }>('/deposits', { schema: deposit }, ({ body }) =>
+    operations.deposit(body.account, body.amount, body.reference),
+  )
+  server.post<{ Body: CashJson }>('/debits', { schema: debit }, ({ body, signed }) => {
+    // A start forgets which requests were refused. An eavesdropper could have one booked that nobody then pays out.
+    const retryAfterMs = bank.startedAt - signed!.facts.time
+    if (retryAfterMs > 0)
+      throw new MupibError('rate_limited', 'this debit was signed before the bank started', { retryAfterMs })
+    return operations.debit(body.account, body.amount, body.reference)
+  })
   server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
   server.get<{ Params: { record: string } }>('/redemptions/:record', { schema: bankSchemas.paidFor }, ({ params }) => {
     const redemption = bank.redemption(params.record)
