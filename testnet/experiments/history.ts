@@ -250,6 +250,8 @@ export type Seen =
   | { readonly type: 'stolen'; readonly record: string }
   /** What a thief's vendor was paid after the revocation, in minor units, and how many transfers to it were frozen; and the key of its user. */
   | { readonly type: 'accomplice'; readonly user: string; readonly paid: string; readonly frozen: number }
+  /** Payments with the same tokens that a thief had prepared, and for how many a till has delivered after the revocation. */
+  | { readonly type: 'bait'; readonly offered: number; readonly delivered: number }
   /** At the end: what should have come to its end by then and did not. */
   | { readonly type: 'unfinished'; readonly what: string }
   /** The auditor's insurance book at the end, in minor units as decimal strings. */

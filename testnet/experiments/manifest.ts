@@ -143,6 +143,8 @@ const actions = {
     tricks: z.array(z.enum(thiefTricks)).default([...thiefTricks]),
     /** A vendor brings an auditor approvals and transfers that the thief has signed. */
     accomplice: z.boolean().default(false),
+    /** The thief makes payments look approved, and a user takes them to an honest till after the revocation. */
+    bait: z.boolean().default(false),
   }),
   /** The party names the other bank, and its own one again when the fault ends. */
   changeBank: z.strictObject({

@@ -6,7 +6,7 @@ import { type CallerIdentity, signedCall } from '../../cli/shared/http.ts'
 import { CertificateChecks } from '../../cli/shared/identity.ts'
 import { informationDigest } from '../../cli/shared/information.ts'
 import { MemberNews } from '../../cli/shared/member-news.ts'
-import { returnTo, returnToJson, userPaymentToJson } from '../../cli/shared/payment.ts'
+import { type PresentedPayment, returnTo, returnToJson, userPaymentToJson } from '../../cli/shared/payment.ts'
 import { serviceNamed } from '../../cli/shared/services.ts'
 import type { WalletHome } from '../../cli/wallet/wallet.ts'
 import { checkWithdrawn } from '../../cli/wallet/withdrawn.ts'
@@ -14,7 +14,7 @@ import type { LooseToken } from '../../node/ledger/form.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import type { Authorization } from '../../proto/statements.ts'
 import { pause } from '../shared/waiting.ts'
-import { Purse } from './purse.ts'
+import { type MadePayment, Purse } from './purse.ts'
 import {
   againMs,
   lastWordMs,
@@ -30,6 +30,9 @@ import type { Purchase } from './trace/trace.ts'
 
 /** An auditor's authorization, or a vendor's refusal to ask for one. */
 type LastWord = Pick<Authorization, 'answer' | 'block' | 'reason'>
+
+/** A payment with what it buys. */
+export type SignedPurchase = MadePayment & { readonly payment: PresentedPayment }
 
 const unanswered: ReadonlySet<string> = new Set([
   'unreachable',
@@ -97,22 +100,33 @@ export class CheatingShopper extends Shopper {
     this.purse.add(tokens)
   }
 
-  protected async pay({ vendor, item, price, behaviour, doubleSpends }: Purchase, count: number): Promise<Payment> {
-    const start = performance.now()
-    const { network, certificate, key } = this.home
+  protected pay(purchase: Purchase, count: number): Promise<Payment> {
+    return this.offer(this.sign(purchase, count))
+  }
+
+  /** Signs a payment of so many tokens, to be offered within `deadlineMs`. Throws `insufficient_tokens`. */
+  sign(purchase: Omit<Purchase, 'time' | 'user'>, count: number, deadlineMs = this.options.deadlineMs): SignedPurchase {
+    const { vendor, item, price, behaviour, doubleSpends } = purchase
+    const { network, key } = this.home
     const time = Date.now()
     const nonce = randomBytes(16).toString('hex')
-    const details = { vendor, item, price, nonce, deadline: time + this.options.deadlineMs }
+    const details = { vendor, item, price, nonce, deadline: time + deadlineMs }
     const auditor = this.#auditors[this.#payments++ % this.#auditors.length]!
     const heading = { auditor, time, information: informationDigest(network, details) }
     const made = this.purse.pay(behaviour, count, heading, doubleSpends)
-    const presented = { ...made.payment, holder: key.publicKey, details }
-    const body = userPaymentToJson({ certificate: certificate.der, payment: presented })
-    const said = await this.#lastWordOn(made.payment.digest, vendor, auditor, body, details.deadline)
+    return { ...made, payment: { ...made.payment, holder: key.publicKey, details } }
+  }
+
+  /** Takes a payment to its vendor, and waits for the last word on it. */
+  async offer(made: SignedPurchase): Promise<Payment> {
+    const start = performance.now()
+    const { digest, auditor, details } = made.payment
+    const body = userPaymentToJson({ certificate: this.home.certificate.der, payment: made.payment })
+    const said = await this.#lastWordOn(digest, details.vendor, auditor, body, details.deadline)
     const isDelivered = said?.answer === 'approved'
     if (said && !isDelivered) this.purse.takeBack(made)
     return {
-      payment: made.payment.digest,
+      payment: digest,
       result: isDelivered ? 'delivered' : said ? 'declined' : 'unknown',
       reason: isDelivered ? undefined : said?.reason,
       waited: (said?.block ?? 0) !== 0,

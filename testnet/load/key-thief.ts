@@ -12,6 +12,7 @@ import type { Actor, NetworkFiles } from '../network/folders.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
 import type { Accomplice } from './accomplice.ts'
+import type { Baiter } from './baiter.ts'
 import type { GenesisClient } from './genesis-client.ts'
 import { unlessBug } from './shopper.ts'
 import { stolenBlock } from './thief.ts'
@@ -50,6 +51,8 @@ export interface KeyTheft {
   readonly tricks: readonly (keyof typeof tricks)[]
   /** Brings the auditor what the thief has approved. */
   readonly accomplice: Accomplice | undefined
+  /** Has the thief prepare payments for an honest till. */
+  readonly baiter: Baiter | undefined
   readonly random: SeededRandom
   /** Hears of each record before it is submitted. */
   readonly onRecord: (record: Digest) => void
@@ -61,14 +64,23 @@ function submit({ ledger }: GenesisClient, { onRecord }: KeyTheft, record: Signe
   return ledger.submit(record)
 }
 
+async function putInBlock(thief: GenesisClient, theft: KeyTheft, payment: PresentedPayment): Promise<void> {
+  const last = await thief.ledger.sequenceHead('tokenBlock', payment.holder)
+  await submit(thief, theft, stolenBlock(thief, payment, last, { w0: 100, pending: theft.random.fraction() < 0.5 }))
+}
+
+async function layBait(thief: GenesisClient, theft: KeyTheft): Promise<void> {
+  const { baiter, owner, random } = theft
+  if (!baiter) return
+  const trick = random.pick([tricks.ahead, tricks.unsigned])
+  await baiter.prepare(owner, random, payment => putInBlock(thief, theft, trick(payment))).catch(unlessBug)
+}
+
 async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletShopper): Promise<void> {
   const { random, signal } = theft
   const heard = new Map<number, PresentedPayment>()
-  const steal = async (newest: PresentedPayment): Promise<void> => {
-    const payment = tricks[random.pick(theft.tricks)](newest, random.pick([...heard.values()]))
-    const last = await thief.ledger.sequenceHead('tokenBlock', payment.holder)
-    await submit(thief, theft, stolenBlock(thief, payment, last, { w0: 100, pending: random.fraction() < 0.5 }))
-  }
+  const steal = (newest: PresentedPayment): Promise<void> =>
+    putInBlock(thief, theft, tricks[random.pick(theft.tricks)](newest, random.pick([...heard.values()])))
   const isDrawn = (): boolean => !signal.aborted && random.fraction() < theftShare
   for (; !signal.aborted; await pause(lookEveryMs, signal))
     for (const entry of user.wallet.book.openEntries) {
@@ -100,7 +112,9 @@ export async function useStolenKey({ genesisFile, peersFile }: NetworkFiles, the
   const heading = { network: genesisHash(genesis), signer: readOwnCertificate(owner.certificateFile).facts.fingerprint }
   const thief = { name: owner.name, key, heading, ledger: await connectLedger({ genesis, seed, peersFile }) }
   const work =
-    owner.kind === 'bank' ? [publish(thief, theft, genesis)] : users.map(user => signBlocks(thief, theft, user))
+    owner.kind === 'bank'
+      ? [publish(thief, theft, genesis)]
+      : [...users.map(user => signBlocks(thief, theft, user)), layBait(thief, theft)]
   try {
     await unlessAborted(signal, Promise.all(work))
   } catch (error) {

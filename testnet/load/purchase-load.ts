@@ -3,6 +3,7 @@
 import { atMost } from '../../cli/shared/timers.ts'
 import type { Seen } from '../experiments/history.ts'
 import { SeededRandom } from '../shared/random.ts'
+import type { CheatingShopper } from './cheating-shopper.ts'
 import { type CustomerPlan, closeAll, openCustomers } from './customers.ts'
 import { type Market, openUser } from './market.ts'
 import { type PlanOptions, type PurchaseRates, planOfNewUser, plansOf } from './purchase-plans.ts'
@@ -94,11 +95,21 @@ export class PurchaseLoad {
 
   /** Lets one more honest user pay, from the wallet of this name or a new one. Throws if the bank is away. */
   async addUser(name: string, auditor = this.#options.auditors[0]!): Promise<void> {
-    const plan = planOfNewUser(name, auditor, this.#rates, this.#options)
-    this.#latePlans.set(name, plan)
+    await this.#add(planOfNewUser(name, auditor, this.#rates, this.#options))
+  }
+
+  /** Adds a user who has the money for a few tokens, and buys nothing by itself. Throws if the bank is away. */
+  async addCheat(name: string, auditor: string): Promise<CheatingShopper> {
+    const funds = { tokens: 3, startsEmpty: true, money: 3n * this.#market.tokenValue }
+    return (await this.#add({ name, purchases: [], isHonest: false, auditors: [auditor], ...funds })) as CheatingShopper
+  }
+
+  async #add(plan: CustomerPlan): Promise<Shopper> {
+    this.#latePlans.set(plan.name, plan)
     const added = await openCustomers(this.#market, [plan], this.#rates.deadline)
     this.#customers.push(...added)
     this.#shop(added)
+    return added[0]!.shopper
   }
 
   /** Opens the accounts of users who came later once more, with money, for a bank that has lost them. */

@@ -60,6 +60,11 @@ test.for<Case>([
     load: { rate: 10, stock: '300ms' },
   },
   {
+    bug: 'thiefs-bait-approved',
+    finding: /a till delivers \d times for the same tokens/,
+    faults: [{ for: '300ms', stealKey: { member: 'auditor', tricks: [], bait: true } }],
+  },
+  {
     bug: 'receipt-of-new-key-refused',
     finding: /nobody tells user-\d what became of payment/,
     faults: [{ at: '100ms', admit: { member: 'vendor-1' } }],

@@ -15,7 +15,7 @@ const twists = [
 
 /** From this seed on, every schedule has two twists. */
 const mixedFrom = 1_000_000
-/** From this seed on, more faults are aimed at the moment of a twist. */
+/** From this seed on, more faults are aimed at the moment of a twist, and thieves lay bait. */
 const meetingsFrom = 2_000_000
 
 /** Returns the seed's own twist, if it has one, and from `mixedFrom` on drawn ones up to two; in the order of the list. */
@@ -99,7 +99,7 @@ const isLossOf = (party: string, fault: Fault): boolean =>
   (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
 
 /** A thief uses a member's key until it is replaced. */
-function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor'): Manifest {
+function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor', mayBait: boolean): Manifest {
   const { phases } = manifest
   if (changesCertificate(manifest.faults, member) || isSlowRun(manifest)) return manifest
   // tills cannot bring back to a lost store what a revoked key had signed
@@ -113,7 +113,9 @@ function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor
   const accomplice = random.chance(0.6)
   // the auditor stops at the first block of a thief, and would take few claims
   const isQuiet = accomplice && random.chance(0.6)
-  const theft: Fault = { ...when, action: 'stealKey', member, tricks: isQuiet ? [] : tricks, accomplice }
+  // a bank that loses the thief's transfers makes ordinary double spending of it
+  const bait = mayBait && !others.some(fault => isLossOf('bank', fault) || isLossOf('bank-2', fault))
+  const theft: Fault = { ...when, action: 'stealKey', member, tricks: isQuiet ? [] : tricks, accomplice, bait }
   return withTimeToRecover({ ...manifest, faults: [...others, theft] })
 }
 
@@ -260,7 +262,8 @@ function withOwnTwists(seed: number, plain: Manifest): Manifest {
   // not one of the twists, because most schedules have no channels
   if (seed % 20 === 1) return withCrowd(new Random(seed).fork(87), twisted)
   if (seed % 100 === 24) return withBusyTill(new Random(seed).fork(89), twisted)
-  if (seed % 20 === 11) return withTheft(new Random(seed).fork(88), twisted, seed % 60 === 51 ? 'bank' : 'auditor')
+  if (seed % 20 === 11)
+    return withTheft(new Random(seed).fork(88), twisted, seed % 60 === 51 ? 'bank' : 'auditor', seed >= meetingsFrom)
   // unlike a till, a swindler does not show an auditor what its lost store had approved
   const isLoss = (fault: Fault): boolean =>
     fault.action === 'oldSnapshot' || (fault.action === 'wipe' && fault.nodes.includes('auditor'))

@@ -45,7 +45,9 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
 export async function finishCertifying(context: FaultContext): Promise<void> {
   const { field, purchases } = context
   await field.whenCertified()
-  for (const name of field.parties) if (field.problem(name) === 'store_behind') await bringBack(context, name)
+  // an auditor cannot recover while its bank's certificate has expired
+  for (const name of field.parties)
+    if (['store_behind', 'unreachable'].includes(field.problem(name) ?? '')) await bringBack(context, name)
   // an old copy of a bank lacks the accounts that were opened since
   if (!field.files.banks.some(({ name }) => field.replaced.has(name))) return
   await openAccounts(field.files, [...field.newAccounts]).catch(unlessBug)

@@ -249,4 +249,9 @@ export const formerBugs: readonly PlantedBug[] = [
     'an auditor pays after the revocation what a vendor had shown it under the stolen key',
     change('cli/auditor/outbox.ts', 'members.isRevoked(shownUnder)', 'members.isRevoked(shownUnder) && !BUG'),
   ),
+  bug(
+    'thiefs-bait-approved',
+    'a recovered auditor approves every payment for which a thief has transferred nothing',
+    change('cli/auditor/lost-payments.ts', 'if (!isDoubted) return', 'if (!isDoubted || BUG) return'),
+  ),
 ]

@@ -43,6 +43,8 @@ test('whoever alters a token is charged for it', () => {
 test('a thief’s vendor gets nothing after the revocation', () => {
   expect(broken({ type: 'accomplice', user: '', paid: '0', frozen: 2 })).toEqual([])
   expect(broken({ type: 'accomplice', user: '', paid: '3', frozen: 0 })).toHaveLength(1)
+  expect(broken({ type: 'bait', offered: 3, delivered: 1 })).toEqual([])
+  expect(broken({ type: 'bait', offered: 3, delivered: 2 })).toHaveLength(1)
 })
 
 test('a duplicate names the record that consumed the token', () => {

@@ -115,8 +115,10 @@ const honestNeverBlamed: Checker = run => {
   for (const { user, behaviour, reason, payment = '' } of eventsOf(run, 'payment')) {
     if (!keys.has(user) || behaviour !== 'honest') continue
     payments.add(payment)
+    // a wallet cannot tell tokens that a thief has had consumed from those that a newer copy has spent
+    if ((reason === 'invalid_tokens' || reason === 'store_behind') && takenFrom(run, user, keys.get(user)!) > 0)
+      continue
     if (reason === 'store_behind') inquiry.broken(`the wallet of ${user} takes its store for an old copy`)
-    if (reason === 'invalid_tokens' && takenFrom(run, user, keys.get(user)!) > 0) continue
     if (['invalid_tokens', 'blocked', 'block_invalid'].includes(reason ?? ''))
       inquiry.broken(`payment ${brief(payment)} of ${user} is declined: ${reason}`)
   }
@@ -137,12 +139,17 @@ const honestNeverBlamed: Checker = run => {
 
 /** I6: what was signed with a stolen key brings no money once the key is revoked. */
 const thievesUnpaid: Checker = run => {
-  const inquiry = new Inquiry('I6', 'an auditor pays nothing for a thief after the revocation')
+  const inquiry = new Inquiry('I6', 'a thief gets neither money nor goods after the revocation')
   for (const { paid, frozen } of eventsOf(run, 'accomplice')) {
     inquiry.checked += frozen
     if (paid !== '0') inquiry.broken(`the thief's vendor is paid ${paid}`)
   }
-  inquiry.restsOn(counted(inquiry.checked, 'frozen transfer'))
+  for (const { offered, delivered } of eventsOf(run, 'bait')) {
+    inquiry.checked += offered
+    // a thief's block may have consumed the tokens for one of them
+    if (delivered > 1) inquiry.broken(`a till delivers ${delivered} times for the same tokens, and is paid nothing`)
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'transfer'))
   return inquiry.finding()
 }
 

@@ -7,6 +7,7 @@ import { readOwnCertificate } from '../../../../cli/shared/actor-home.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { Accomplice } from '../../../load/accomplice.ts'
+import { Baiter } from '../../../load/baiter.ts'
 import { useStolenKey } from '../../../load/key-thief.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
@@ -148,14 +149,17 @@ async function cancelFrozen({ network, recorder }: FaultContext, name: string, a
   recorder.see({ type: 'accomplice', user: accomplice.user, paid: String(paid), frozen: frozen.length })
 }
 
-export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, accomplice: hasAccomplice }) => {
+export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, accomplice: hasAccomplice, bait }) => {
   const { field, purchases, random, recorder, signal } = context
   const revoked = new AbortController()
   const onRecord = (record: string): void => recorder.see({ type: 'stolen', record })
   const owner = field.actor(member)
   const accomplice = hasAccomplice && owner.kind === 'auditor' ? await Accomplice.create(field.files) : undefined
   if (accomplice) field.lastSteps.push(() => cancelFrozen(context, member, accomplice))
-  const theft = { owner, users: purchases.honest, tricks, accomplice, random, onRecord }
+  const openUser = () => purchases.addCheat('baiter', member)
+  const baiter = bait && owner.kind === 'auditor' ? new Baiter(context.network, openUser, field.bait) : undefined
+  if (baiter) field.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
+  const theft = { owner, users: purchases.honest, tricks, accomplice, baiter, random, onRecord }
   field.robbed.add(member)
   const using = useStolenKey(field.files, { ...theft, signal: AbortSignal.any([signal, revoked.signal]) }).catch(
     error => recorder.see({ type: 'bug', node: 'thief', text: String(error) }),
@@ -165,9 +169,12 @@ export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, acc
     decide(context, member, 'admission', async asking => {
       revoked.abort()
       await using
+      // an auditor may not notice a thief's transfers by itself
+      if (baiter) field.launchAs(member, { options: ['--recover'] })
       await replaceKey(context, asking, member)
       field.robbed.delete(member)
       await bringBack(context, member)
+      if (baiter && field.pid(member) !== undefined) field.launchAs(member, undefined)
       return `${member} has another key`
     })
   }

@@ -1,0 +1,76 @@
+// A user who works with the thief of an auditor's key. The thief makes several payments with the same tokens look
+// approved, by transfers of nothing and perhaps by blocks. After the revocation, the user takes them to an honest till.
+import { openAuditorHome } from '../../cli/auditor/home.ts'
+import { identityOf } from '../../cli/shared/actor-home.ts'
+import { signedCall } from '../../cli/shared/http.ts'
+import { CertificateChecks } from '../../cli/shared/identity.ts'
+import type { PresentedPayment } from '../../cli/shared/payment.ts'
+import { serviceNamed } from '../../cli/shared/services.ts'
+import { openVendorHome } from '../../cli/vendor/home.ts'
+import type { Digest } from '../../proto/hash.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
+import type { Actor } from '../network/folders.ts'
+import type { SeededRandom } from '../shared/random.ts'
+import type { CheatingShopper, SignedPurchase } from './cheating-shopper.ts'
+import type { Market } from './market.ts'
+
+const paymentsMax = 3
+
+export class Baiter {
+  readonly #market: Market
+  readonly #openUser: () => Promise<CheatingShopper>
+  readonly #digests: Set<Digest>
+  #user: CheatingShopper | undefined
+  /** Those whose transfer the bank has confirmed. */
+  readonly #prepared: SignedPurchase[] = []
+
+  /** @param digests gets that of each payment, before the bank hears of it */
+  constructor(market: Market, openUser: () => Promise<CheatingShopper>, digests: Set<Digest>) {
+    this.#digests = digests
+    this.#market = market
+    this.#openUser = openUser
+  }
+
+  /** Prepares the payments with the auditor's present key. Throws what the bank or `putInBlock` throws. */
+  async prepare(
+    auditor: Actor,
+    random: SeededRandom,
+    putInBlock: (payment: PresentedPayment) => Promise<unknown>,
+  ): Promise<void> {
+    const { files, tokenValue } = this.#market
+    const stolen = openAuditorHome(auditor.folder)
+    const { network, fingerprint: signer, own, genesis } = stolen
+    const vendor = openVendorHome(random.pick(files.vendors).folder)
+    const caller = { identity: identityOf(stolen), checks: new CertificateChecks(stolen.roots) }
+    const terms = {
+      kind: 'transfer',
+      network,
+      signer,
+      bank: own.bank,
+      payee: vendor.key.publicKey,
+      amount: 0n,
+    } as const
+    // the vendor's share of a single token may round to nothing
+    const count = random.pick([1, 3])
+    const purchase = { vendor: vendor.name, item: 'bait', price: BigInt(count) * tokenValue }
+    const hasBlocks = random.fraction() < 0.5
+    this.#user = await this.#openUser()
+    await this.#user.withdraw(count, Number.POSITIVE_INFINITY)
+    for (let made = 0; made < paymentsMax; made++) {
+      const behaviour = made === 0 ? 'honest' : 'double-spend'
+      const signed = this.#user.sign({ ...purchase, behaviour }, count, genesis.timing.paymentMs)
+      this.#digests.add(signed.payment.digest)
+      const transfer = signStatement({ ...terms, payload: signed.payment.digest, time: Date.now() }, stolen.key)
+      const body = { transfers: [statementToJson(transfer)] }
+      await signedCall(caller, serviceNamed(files.servicesFile, own.bank, 'bank'), 'POST', '/transfers', body)
+      this.#prepared.push(signed)
+      if (hasBlocks) await putInBlock(signed.payment)
+    }
+  }
+
+  /** Offers the till what was prepared. Returns how many payments that were, and for how many it has delivered. */
+  async spend(): Promise<{ readonly offered: number; readonly delivered: number }> {
+    const payments = await Promise.all(this.#prepared.map(signed => this.#user!.offer(signed)))
+    return { offered: payments.length, delivered: payments.filter(({ result }) => result === 'delivered').length }
+  }
+}
