@@ -464,7 +464,7 @@ export class Bank {
     return {
       name: this.home.name,
       pid: process.pid,
-      state: 'running',
+      state: this.#context.allowsSpending ? 'running' : 'no-spending',
       tokenValue: this.#value,
       entries: this.#context.accounts.lastEntry(),
       publications: decided.number,

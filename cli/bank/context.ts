@@ -27,6 +27,8 @@ import { type BankSequence, BankStore, createRecordStore } from './store.ts'
 export class Context {
   readonly home: BankHome
   readonly log: PartyLog
+  /** False while the operator books what an old copy lacks. */
+  readonly allowsSpending: boolean
   readonly tokens: BankStore
   readonly records: OwnRecordStore<BankSequence>
   readonly accounts: AccountStore
@@ -44,13 +46,12 @@ export class Context {
   readonly #failure = withResolvers<never>()
   /** Rejects if the bank cannot continue because a write failed. */
   readonly failed = this.#failure.promise
-  readonly #allowsSpending: boolean
   readonly #database: Database
   readonly #keys: readonly Uint8Array[]
   readonly #check = createSignatureCheck()
 
   constructor(home: BankHome, database: Database, log: PartyLog, allowsSpending = true) {
-    this.#allowsSpending = allowsSpending
+    this.allowsSpending = allowsSpending
     this.home = home
     this.log = log
     this.tokens = new BankStore(database)
@@ -76,9 +77,9 @@ export class Context {
 
   /** Checks that a customer may put this much into tokens or a channel. Throws `stopped`, and like `checkUnpledged`. */
   checkSpendable(account: AccountId, amount: bigint): Promise<void> {
-    if (this.#allowsSpending) return this.checkUnpledged(account, amount)
+    if (this.allowsSpending) return this.checkUnpledged(account, amount)
     throw new MupibError('stopped', 'the bank issues no tokens and opens no channels while its books are put right', {
-      hint: 'try again later; its operator has started it with --no-spending',
+      hint: 'the bank runs with --no-spending: finish this one afterwards, and begin no other',
     })
   }
 

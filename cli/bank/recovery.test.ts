@@ -226,6 +226,7 @@ it('lets nobody spend what was paid out since the copy, while that is booked aga
   restoreCopy(store)
 
   bank = await Bank.open({ home: openBankHome(folder), recover: true, spending: false })
+  expect(bank.status()).toMatchObject({ state: 'no-spending' })
   await expect(bank.issue({ holder: gina.publicKey, count: 1 })).rejects.toMatchObject({ code: 'stopped' })
   await expect(bank.openChannel(agree(gina))).rejects.toMatchObject({ code: 'stopped' })
   expect(await payOut()).toMatchObject({ balance: 0n, bookedBefore: undefined })
