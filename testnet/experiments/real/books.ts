@@ -228,8 +228,10 @@ export function countMoney(
   const paid = sum(row => (row.expired > 0 ? 0 : row.redeemed))
   const published = records.filter(({ kind, refusal }) => kind === 'publication' && refusal === undefined)
   const thieves = published.filter(({ digest }) => stolen.has(digest)).length
+  // a bank that dies before it publishes an order waits to be asked again, and a revoked user never asks
+  const unasked = Math.min(filled.size, Math.max(0, listed.length - published.length))
   const known = [
-    ['the banks know their publications', published.length, listed.length],
+    ['the banks know their publications', published.length + unasked, listed.length],
     ['the banks list as unpaid what thieves have published', thieves, listed.length - issued.length],
   ] as const
   return {
