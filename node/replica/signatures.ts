@@ -1,5 +1,6 @@
 // Verifies each signature of a validator once. A certificate mostly repeats votes that came before it.
 
+import { sameBallot } from '../../consensus/state.ts'
 import { toLatin1 } from '../../proto/bytes.ts'
 import {
   type Proposal,
@@ -17,9 +18,6 @@ const signaturesRemembered = 16_384
 
 /** What a signature was found to cover. Not the vote itself, whose signature would keep a whole frame in memory. */
 type Covered = Omit<Vote, 'signature'>
-
-const isSame = (a: Covered, b: Covered): boolean =>
-  a.view === b.view && a.kind === b.kind && a.signer === b.signer && a.digest === b.digest && a.outcome === b.outcome
 
 /** Checks votes, certificates and proposals against the validators' keys. Never throws for bad content. */
 export class SignatureVerifier {
@@ -43,7 +41,7 @@ export class SignatureVerifier {
   vote(vote: Vote): boolean {
     const signature = toLatin1(vote.signature)
     const covered = this.#votes.get(signature)
-    if (covered && isSame(covered, vote)) return true
+    if (covered?.signer === vote.signer && sameBallot(covered, vote)) return true
     if (!verifyVote(this.#network, vote, this.#keys)) return false
     this.#remember(signature, vote)
     return true
