@@ -1,11 +1,13 @@
 // Rules 10 and 3c: timeouts adapt to the network, and block times stay near the clocks. The core is validator 0 of
 // four unless a test says otherwise.
 import { describe, expect, test } from 'vitest'
+import { ageLimitMs } from './pace.ts'
 import { statusOf } from './queries.ts'
 import { bounds } from './state.ts'
-import { certificate, child, defaultTiming, genesis, Lone, only, record, votesIn } from './testing/lone.ts'
+import { certificate, child, defaultTiming, eventsIn, genesis, Lone, only, record, votesIn } from './testing/lone.ts'
 
 const { timeoutMs, driftMs } = defaultTiming
+const limitMs = driftMs + timeoutMs
 const one = child(genesis.block, 1, { records: [record(1)] })
 const timeoutOf = (lone: Lone): number => statusOf(lone.core).timeoutMs
 
@@ -80,17 +82,55 @@ describe('rule 10: the view timeout', () => {
     expect(timeoutOf(lone)).toBe(8 * timeoutMs)
   })
 
+  test('b: forgets slow views after n newer ones', () => {
+    const lone = new Lone()
+    for (let i = 0; i < 3; i++) decideView(lone, 1.1 * timeoutMs)
+    expect(timeoutOf(lone.restarted())).toBe(8 * timeoutMs)
+    for (let i = 0; i < 3; i++) decideView(lone, 20)
+    expect(timeoutOf(lone)).toBe(timeoutMs)
+  })
+
+  test('b: fast views from before a slowdown do not take it back', () => {
+    const lone = new Lone()
+    for (let i = 0; i < 3; i++) decideView(lone, 20)
+    nullifyViews(lone, 4)
+    expect(timeoutOf(lone)).toBe(2 * timeoutMs)
+  })
+
+  test('b: views that end without their proposal do not count as fast ones', () => {
+    const lone = new Lone()
+    nullifyViews(lone, 12)
+    for (let i = 0; i < 2; i++) decideView(lone, 20)
+    lone.propose(child(lone.core.final.block, lone.core.view))
+    nullifyViews(lone, 1)
+    expect(timeoutOf(lone)).toBe(16 * timeoutMs)
+  })
+
   test('outlasts a restart', () => {
     const lone = new Lone()
     nullifyViews(lone, 6)
-    const journal = only(lone.log, 'persist').flatMap(({ entries }) => entries)
-    expect(timeoutOf(new Lone({ restored: { journal } }))).toBe(4 * timeoutMs)
+    expect(timeoutOf(lone.restarted())).toBe(4 * timeoutMs)
+  })
+})
+
+describe('rule 10: the age limit', () => {
+  test('a: goes on doubling after the timeout has stopped, and outlasts a restart', () => {
+    const lone = new Lone()
+    nullifyViews(lone, 3 * 7)
+    for (const { core } of [lone, lone.restarted()]) expect(ageLimitMs(core)).toBe(limitMs * 2 ** 7)
+    const told = eventsIn(lone.log).flatMap(event => (event.type === 'timeoutChanged' ? [event.timeoutMs] : []))
+    expect(told).toEqual([2, 4, 8, 16, 32].map(times => times * timeoutMs))
+  })
+
+  test('b: falls again once blocks arrive young', () => {
+    const lone = new Lone()
+    nullifyViews(lone, 12)
+    for (let i = 0; i < 3; i++) decideView(lone, 20)
+    expect(ageLimitMs(lone.core)).toBe(limitMs)
   })
 })
 
 describe('rule 3c: the time of a block', () => {
-  const limitMs = driftMs + timeoutMs
-
   test('a block that was too old on arrival is refused, with the difference of the clocks', () => {
     const lone = new Lone()
     const old = child(genesis.block, 1, { time: lone.now })
@@ -122,5 +162,13 @@ describe('rule 3c: the time of a block', () => {
     const lone = new Lone()
     lone.propose(child(genesis.block, 1, { time: lone.now + driftMs + 700 }))
     expect(statusOf(lone.core).held).toBe('its time is 1.2 s ahead of this clock')
+    expect(votesIn(lone.wait(700))).toEqual(['notarize 1'])
+    expect(statusOf(lone.core).held).toBeUndefined()
+  })
+
+  test('a millisecond after its parent is never too far ahead, so clocks that were set back halt nothing', () => {
+    const lone = new Lone()
+    lone.now -= 3_600_000
+    expect(votesIn(lone.propose(one))).toEqual(['notarize 1'])
   })
 })

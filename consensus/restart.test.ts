@@ -11,6 +11,7 @@ import {
   child,
   committed,
   defaultTiming,
+  eventsIn,
   genesis,
   Lone,
   only,
@@ -64,7 +65,7 @@ describe('8a: nothing is signed before q−1 others told what they hold', () => 
   test('the time spent asking is nobody’s timeout', () => {
     const lone = new Lone({ mayNotSignYet: true })
     lone.work(1)
-    lone.now += 10 * timeoutMs
+    lone.now += 2 * defaultTiming.idleMs
     for (const from of [1, 2]) expect(votesIn(lone.feed({ type: 'heldVotes', from, held: undefined }))).toEqual([])
     expect(votesIn(lone.wait(timeoutMs))).toEqual(['nullify 1'])
   })
@@ -82,6 +83,30 @@ describe('8a: nothing is signed before q−1 others told what they hold', () => 
     expect(written?.sort()).toEqual([1, 2, 3])
     const again = new Lone({ restored: { journal: persist?.entries ?? [] } })
     expect(heldVotesOf(again.core, 3)).toEqual(held(7, vote(3, 'nullify', 7)))
+  })
+
+  test('its own answer does not count', () => {
+    const lone = new Lone({ mayNotSignYet: true })
+    for (const from of [0, 1]) lone.feed({ type: 'heldVotes', from, held: undefined })
+    expect(votesIn(lone.propose(one))).toEqual([])
+  })
+
+  test('a repeated vote takes no second place among the newest, and a proposal that follows is kept bare', () => {
+    const lone = new Lone()
+    for (let i = 0; i < bounds.newestVotes; i++) lone.vote(2, 'notarize', two)
+    lone.vote(2, 'nullify', 2)
+    lone.propose(two, certificate('notarize', one))
+    const votes = held(2, vote(2, 'notarize', two), vote(2, 'nullify', 2))
+    expect(heldVotesOf(lone.core, 2)).toEqual({ ...votes, proposal: proposal(two) })
+  })
+
+  test('newest votes that are on disk are not written again', () => {
+    const lone = new Lone()
+    lone.vote(2, 'notarize', one)
+    lone.propose(one)
+    lone.vote(2, 'notarize', one)
+    lone.work(1)
+    expect(only(lone.wait(timeoutMs), 'persist')).toMatchObject([{ entries: [ownVote(0, 'nullify', 1)] }])
   })
 })
 
@@ -129,6 +154,27 @@ describe('8b: stored votes are sent again as stored', () => {
   test('a finalization in the journal whose commit was lost is committed', () => {
     const lone = new Lone({ restored: { journal: [{ type: 'block', block: one }, seen('finalize', one)] } })
     expect(committed(lone.log)).toHaveLength(1)
+  })
+
+  test('a leader that dies before it has voted for its proposal makes no second one', () => {
+    const lone = new Lone({ self: 1 })
+    lone.answer = () => undefined
+    lone.work(1)
+    const made = proposalsIn(lone.feed({ type: 'built', view: 1, parent: genesis.block.digest, records: [record(1)] }))
+    expect(made).toHaveLength(1)
+    const again = lone.restarted()
+    again.work(2)
+    expect([proposalsIn(again.log), votesIn(again.log), only(again.log, 'build')]).toEqual([made, ['notarize 1'], []])
+  })
+
+  test('the stored vote of a single validator is a quorum', () => {
+    const journal = [{ type: 'block', block: one }, ownVote(0, 'notarize', one)] satisfies JournalEntry[]
+    expect(committed(new Lone({ validators: 1, restored: { journal } }).log)).toEqual([tipOf(one)])
+  })
+
+  test('a stored Finalize is not signed a second time', () => {
+    const lone = new Lone({ restored: { journal: [seen('notarize', one), ownVote(0, 'finalize', one)] } })
+    expect([votesIn(lone.log), only(lone.log, 'persist')]).toEqual([['finalize 1'], []])
   })
 })
 
@@ -203,6 +249,24 @@ describe('8c: votes that the journal lacks suspend the node', () => {
     expect(lone.core.signing).toBe('suspended')
     expect(only(lone.log, 'report').map(({ event }) => event)).toContainEqual({ type: 'suspended', view: 1 })
   })
+
+  test('what it has signed in the view of its tip does not', () => {
+    const journal: JournalEntry[] = [{ type: 'ownProposal', proposal: proposal(one) }, ownVote(1, 'finalize', one)]
+    const lone = new Lone({ self: 1, restored: { tip: tipOf(one), journal }, mayNotSignYet: true })
+    const votes = held(1, vote(1, 'finalize', one))
+    lone.feed({ type: 'heldVotes', from: 2, held: votes })
+    lone.feed({ type: 'heldVotes', from: 3, held: { ...votes, proposal: proposal(one) } })
+    expect(eventsIn(lone.log).at(-1)).toEqual({ type: 'maySign', fromView: 2 })
+  })
+
+  test('nor does a late answer with what it has proposed since the start', () => {
+    const lone = new Lone({ self: 1 })
+    lone.work(1)
+    const [made] = proposalsIn(lone.feed({ type: 'built', view: 1, parent: genesis.block.digest, records: [] }))
+    const votes = held(1, vote(1, 'notarize', made!.block))
+    for (const shown of [made, undefined])
+      expect(lone.feed({ type: 'heldVotes', from: 2, held: { ...votes, proposal: shown } })).toEqual([])
+  })
 })
 
 describe('8d: rejoining', () => {
@@ -249,6 +313,25 @@ describe('8d: rejoining', () => {
     lone.work(1)
     expect(votesIn(lone.wait(timeoutMs))).toEqual(['nullify 4'])
   })
+
+  test('a peer that shows an older vote does not bring it forward', () => {
+    const lone = new Lone({ restored: { rejoin: true }, mayNotSignYet: true })
+    lone.feed({ type: 'heldVotes', from: 1, held: held(7, vote(0, 'nullify', 7)) })
+    lone.feed({ type: 'heldVotes', from: 2, held: held(1, vote(0, 'nullify', 1)) })
+    lone.feed({ type: 'advanced', tip: tipOf(two), certificate: certificate('finalize', two) })
+    expect(lone.core.view).toBe(3)
+    expect(votesIn(lone.propose(three))).toEqual([])
+    expect(eventsIn(lone.log).filter(({ type }) => type === 'suspended')).toEqual([{ type: 'suspended', view: 7 }])
+  })
+
+  test('is no way back for a node whose outcome has differed', () => {
+    const lone = new Lone({ restored: { rejoin: true } })
+    lone.answer = () => zeroDigest
+    lone.propose(one)
+    lone.certificate('notarize', one)
+    lone.feed({ type: 'heldVotes', from: 1, held: held(2, vote(0, 'nullify', 2)) })
+    expect(lone.core.signing).toBe('stopped')
+  })
 })
 
 describe('8e: a new link', () => {
@@ -289,6 +372,13 @@ describe('8e: a new link', () => {
   test('gets no vote of a node that may not sign', () => {
     const lone = new Lone({ mayNotSignYet: true, restored: { journal: [ownVote(0, 'notarize', one)] } })
     expect(lone.feed({ type: 'linkUp', peer: 1 })).toEqual([])
+  })
+
+  test('gets the newest Finalize votes, however many views were nullified since', () => {
+    const views = Array.from({ length: bounds.resentFinalizes + 1 }, (_, at) => at + 1)
+    const journal = views.flatMap(view => [ownVote(0, 'finalize', child(one, view)), seen('nullify', 20 + view)])
+    const newest = views.slice(1).toReversed()
+    expect(votesIn(new Lone({ restored: { journal } }).log)).toEqual(newest.map(view => `finalize ${view}`))
   })
 })
 

@@ -6,6 +6,7 @@ import { zeroDigest } from '../proto/hash.ts'
 import { limits } from '../proto/limits.ts'
 import { statusOf } from './queries.ts'
 import { createCore, step } from './simplex.ts'
+import { bounds } from './state.ts'
 import {
   certificate,
   certificatesIn,
@@ -13,6 +14,7 @@ import {
   committed,
   configOf,
   defaultTiming,
+  eventsIn,
   genesis,
   Lone,
   only,
@@ -129,6 +131,41 @@ describe('rule 1: work and the timer', () => {
     lone.now -= 3_600_000
     lone.vote(2, 'notarize', one)
     expect(votesIn(lone.wait(timeoutMs))).toEqual(['nullify 1'])
+  })
+
+  test('a: a record stops being work when the notarized block that holds it arrives, or when it is dropped', () => {
+    const inputs = [
+      { type: 'block', block: one },
+      { type: 'dropped', records: [record(2)] },
+    ] as const
+    for (const order of [inputs, inputs.toReversed()]) {
+      const lone = new Lone()
+      lone.work(1, 2)
+      lone.certificate('notarize', one)
+      for (const input of order) lone.feed(input)
+      expect(votesIn(lone.wait(2 * timeoutMs - 1))).toEqual([])
+    }
+  })
+
+  test('b: a notarized block that is missing may hold records', () => {
+    const lone = new Lone()
+    lone.certificate('notarize', empty)
+    expect(votesIn(lone.wait(2 * timeoutMs))).toEqual(['nullify 2'])
+  })
+
+  test('a timer that fires early is armed again', () => {
+    const lone = new Lone()
+    lone.work(1)
+    expect(lone.feed({ type: 'timer' })).toEqual([{ type: 'timer', at: lone.now + timeoutMs }])
+  })
+
+  test('a: the newest notarized block ends the chain, whichever notarization comes last', () => {
+    const lone = new Lone()
+    const two = child(empty, 2, { records: [record(1)] })
+    lone.work(1)
+    for (const block of [empty, two]) lone.propose(block)
+    for (const block of [two, empty]) lone.certificate('notarize', block)
+    expect(votesIn(lone.wait(2 * timeoutMs - 1))).toEqual([])
   })
 })
 
@@ -257,6 +294,15 @@ describe('rule 2: propose', () => {
     const records = [record(1), record(2), record(2)]
     const [sent] = proposalsIn(lone.feed({ type: 'built', view: 2, parent: one.digest, records }))
     expect(sent?.block.records).toEqual([record(2)])
+  })
+
+  test('records that were chosen for an earlier view are dropped, and the leader asks again', () => {
+    const lone = new Lone({ self: 1 })
+    const parent = genesis.block.digest
+    lone.work(1)
+    for (const view of [1, 2, 3, 4]) lone.certificate('nullify', view)
+    expect(only(lone.log, 'build').map(({ view }) => view)).toEqual([1, 5])
+    expect(proposalsIn(lone.feed({ type: 'built', view: 1, parent, records: [record(1)] }))).toEqual([])
   })
 })
 
@@ -399,6 +445,25 @@ describe('rule 3: Notarize', () => {
     expect(votesIn(lone.propose(child(one, 2)))).toEqual([])
     expect(only(lone.log, 'report').map(({ event }) => event.type)).not.toContain('rejected')
   })
+
+  test('d: asks for a few missing nullifications at once, and for each at most once in T', () => {
+    const lone = new Lone()
+    const asked = () => only(lone.log, 'fetchCertificate').length
+    lone.propose(child(genesis.block, 41), undefined, [certificate('nullify', 40)])
+    lone.work(1)
+    expect(asked()).toBe(bounds.gapFetches)
+    lone.wait(timeoutMs)
+    expect(asked()).toBe(2 * bounds.gapFetches)
+  })
+
+  test('a leader of later views gets nothing executed ahead of them', () => {
+    expect(only(new Lone().propose(child(genesis.block, 5)), 'execute')).toEqual([])
+  })
+
+  test('what another holder of its key signs is not taken for its own', () => {
+    const lone = new Lone({ self: 1 })
+    expect(votesIn([...lone.propose(one), ...lone.vote(1, 'nullify', 1), ...lone.vote(2, 'nullify', 1)])).toEqual([])
+  })
 })
 
 describe('rule 4: a notarization', () => {
@@ -502,6 +567,33 @@ describe('rule 4: a notarization', () => {
     lone.certificate('notarize', one)
     expect(lone.core.signing).toBe('stopped')
   })
+
+  test('is written without a sync, unless it leads to a vote', () => {
+    const lone = new Lone()
+    lone.certificate('nullify', 1)
+    lone.certificate('notarize', one)
+    expect(only(lone.log, 'persist').map(({ urgent }) => urgent)).toEqual([false, false])
+  })
+
+  test('c: a fetched tip with another outcome stops the node', () => {
+    const lone = new Lone()
+    lone.propose(one)
+    const tip = { block: one, outcome: record(9) }
+    lone.feed({ type: 'advanced', tip, certificate: certificate('finalize', one, [1, 2, 3], tip.outcome) })
+    expect(lone.core.signing).toBe('stopped')
+  })
+
+  test.each([
+    ['stops the node if it is notarized', true, 'stopped'],
+    ['does not if only its leader says so', false, 'may'],
+  ])('c: a child that names another outcome of its parent %s', (_, isNotarized, signing) => {
+    const lone = new Lone()
+    const two = child(one, 2, { parentOutcome: record(9) })
+    lone.propose(two)
+    if (isNotarized) lone.certificate('notarize', two)
+    lone.propose(one)
+    expect(lone.core.signing).toBe(signing)
+  })
 })
 
 describe('rule 5: Nullify', () => {
@@ -582,6 +674,35 @@ describe('rule 5: Nullify', () => {
     lone.certificate('finalize', one)
     expect(certificatesIn(lone.vote(3, 'nullify', 1))).toEqual(['finalize 1'])
   })
+
+  test('b: the pauses start at T again in the next view', () => {
+    const lone = new Lone()
+    lone.work(1)
+    lone.wait(8 * timeoutMs)
+    lone.certificate('nullify', 1)
+    expect(votesIn(lone.wait(2 * timeoutMs))).toEqual(['nullify 2', 'nullify 2'])
+  })
+
+  test('c: other late votes get no help', () => {
+    const lone = inViewTwo()
+    lone.certificate('finalize', one)
+    expect(lone.vote(3, 'notarize', one)).toEqual([])
+  })
+
+  test('says who was silent, and why it did not vote', () => {
+    const lone = new Lone()
+    lone.answer = () => undefined
+    lone.work(1)
+    lone.propose(one)
+    lone.vote(1, 'notarize', one)
+    const held = 'it is being executed, or waits for records'
+    expect(eventsIn(lone.wait(timeoutMs))).toEqual([{ type: 'timedOut', view: 1, leader: 1, silent: [2, 3], held }])
+  })
+
+  test('a: a leader is not skipped for views from before a restart', () => {
+    const lone = new Lone({ restored: { journal: [{ type: 'ownVote', vote: vote(0, 'nullify', 10) }] } })
+    expect(votesIn(lone.certificate('nullify', 10, [0, 1, 2]))).toEqual([])
+  })
 })
 
 /** Nullifies every view from first to last, with votes of this core and the given signers. */
@@ -615,6 +736,20 @@ describe('rule 6: a nullification, and falling behind', () => {
     ])
     const executed = only(lone.feed({ type: 'block', block: one }), 'execute').map(({ block }) => block.header.view)
     expect(executed).toEqual([1, 2])
+  })
+
+  test('b: one validator that claims to be far ahead does not choose what is fetched', () => {
+    const lone = new Lone()
+    lone.vote(1, 'nullify', 5)
+    lone.vote(2, 'nullify', 1_000_000)
+    expect(only(lone.log, 'fetchCertificate')).toEqual([{ type: 'fetchCertificate', view: 4 }])
+  })
+
+  test('c: a leader’s second proposal brings the block that was notarized', () => {
+    const lone = new Lone()
+    lone.propose(empty)
+    lone.certificate('notarize', one)
+    expect(only(lone.propose(one), 'execute')).toEqual([{ type: 'execute', block: one }])
   })
 })
 
@@ -746,6 +881,53 @@ describe('rule 7: a finalization', () => {
     const effects = step(core, { type: 'executed', digest: block.digest, outcome: toyOutcome(block) }, now)
     expect(votesIn(effects)).toEqual(['notarize 1', 'finalize 1'])
     expect(committed(effects)).toHaveLength(1)
+  })
+
+  test('a proposal that comes after it is committed at once', () => {
+    const lone = new Lone()
+    lone.certificate('finalize', one)
+    expect(committed(lone.propose(one))).toHaveLength(1)
+  })
+
+  test('keeps what is notarized above it, and goes on waiting for the blocks in between', () => {
+    const lone = inViewTwo()
+    const two = child(one, 2)
+    const three = child(two, 3)
+    lone.propose(three)
+    lone.certificate('notarize', three)
+    lone.certificate('finalize', one)
+    expect(only(lone.feed({ type: 'block', block: two }), 'execute').map(({ block }) => block)).toEqual([two, three])
+    expect(votesIn(lone.propose(child(three, 5), undefined, [certificate('nullify', 4)]))).toEqual(['notarize 5'])
+  })
+
+  test('abandons the other branch with its descendants, and nothing else', () => {
+    const lone = inViewTwo()
+    const lost = [child(genesis.block, 3)]
+    for (const view of [5, 6]) lost.push(child(lost.at(-1)!, view))
+    const two = child(one, 2)
+    const last = child(two, 7)
+    for (const block of [two, ...lost, last]) lone.propose(block)
+    const tip = { block: one, outcome: toyOutcome(one) }
+    lone.feed({ type: 'advanced', tip, certificate: certificate('finalize', one) })
+    expect(committed(lone.certificate('finalize', last))).toHaveLength(2)
+    expect(only(lone.log, 'abandon')).toEqual([{ type: 'abandon', digests: lost.map(({ digest }) => digest) }])
+    expect(lone.feed({ type: 'executed', digest: lost[0]!.digest, outcome: zeroDigest })).toEqual([])
+  })
+
+  test('a node that has stopped commits nothing more', () => {
+    const lone = inViewTwo()
+    for (const time of [lone.now, lone.now + 1]) lone.certificate('finalize', child(one, 2, { time }))
+    expect(committed(lone.certificate('finalize', one))).toEqual([])
+  })
+
+  test('only the finalization of another block is a split, also while the first is missing', () => {
+    const lone = new Lone()
+    for (const kind of ['finalize', 'finalize', 'notarize'] as const) lone.certificate(kind, one)
+    lone.certificate('nullify', 1)
+    expect(lone.core.signing).toBe('may')
+    for (let i = 0; i < 2; i++) lone.certificate('finalize', empty)
+    expect(eventsIn(lone.log).filter(({ type }) => type === 'split')).toHaveLength(1)
+    expect(only(lone.propose(one), 'execute')).toEqual([])
   })
 })
 

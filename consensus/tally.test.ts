@@ -6,6 +6,7 @@ import { bounds } from './state.ts'
 import {
   certificate,
   child,
+  committed,
   defaultTiming,
   genesis,
   Lone,
@@ -92,6 +93,23 @@ describe('rule 9: evidence', () => {
     expect(evidenceOf(lone)).toHaveLength(1)
     expect(lone.core.view).toBe(1)
   })
+
+  test('a proposal that comes twice accuses nobody, and a third block adds nothing to the second', () => {
+    const lone = new Lone()
+    for (const block of [one, one, other, child(genesis.block, 1, { records: [record(2)] })]) lone.propose(block)
+    expect(evidenceOf(lone)).toEqual([
+      { type: 'proposals', validator: 1, first: proposal(one), second: proposal(other) },
+    ])
+  })
+
+  test('a vote for another block stays out of a certificate, even if it names the same outcome', () => {
+    const lone = new Lone()
+    lone.propose(one)
+    lone.vote(3, 'notarize', one)
+    lone.vote(2, 'notarize', other, toyOutcome(one))
+    lone.vote(1, 'notarize', one)
+    expect(certificatesFor(lone.core, 1)).toEqual([certificate('notarize', one, [0, 1, 3])])
+  })
 })
 
 describe('memory', () => {
@@ -129,6 +147,27 @@ describe('memory', () => {
     expect([...lone.core.rounds.keys()]).toEqual([2])
     lone.vote(3, 'nullify', 1)
     expect([...lone.core.rounds.keys()]).toEqual([2])
+  })
+
+  test('a notarized block outlasts the window', () => {
+    const lone = new Lone()
+    lone.propose(one)
+    lone.certificate('notarize', one)
+    lone.certificate('nullify', 2 * bounds.voteWindow)
+    expect(committed(lone.certificate('finalize', one))).toHaveLength(1)
+  })
+
+  test('requests end with their views, and only the newest final records are remembered', () => {
+    const lone = new Lone()
+    for (const signer of [1, 2]) lone.vote(signer, 'nullify', 2)
+    lone.certificate('notarize', other)
+    const { askedAt, fetching, recentlyFinal } = lone.core
+    expect([askedAt.size, fetching.size]).toEqual([1, 1])
+    const records = Array.from({ length: bounds.recentRecords + 1 }, (_, at) => record(at))
+    const full = child(genesis.block, 2, { records })
+    lone.propose(full)
+    lone.certificate('finalize', full)
+    expect([askedAt.size, fetching.size, recentlyFinal.size]).toEqual([0, 0, bounds.recentRecords])
   })
 })
 

@@ -11,7 +11,7 @@ import {
 } from '../../proto/chain.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { type Core, createCore, step } from '../simplex.ts'
-import type { CoreConfig, Effect, FinalBlock, Input, Restored, Timing } from '../types.ts'
+import type { CoreConfig, CoreEvent, Effect, FinalBlock, Input, Restored, Timing } from '../types.ts'
 
 export const defaultTiming: Timing = { timeoutMs: 1000, idleMs: 10_000, driftMs: 500 }
 const network: Digest = 'ab'.repeat(32)
@@ -102,6 +102,7 @@ export class Lone {
   readonly log: Effect[] = []
   /** The application's answer; undefined leaves the execution open. */
   answer: (block: Block) => Digest | 'unexecutable' | undefined = toyOutcome
+  #timerAt: number | undefined
 
   constructor(
     options: { self?: number; validators?: number; restored?: Partial<Restored>; mayNotSignYet?: boolean } = {},
@@ -113,6 +114,13 @@ export class Lone {
     if (!mayNotSignYet) for (const from of this.others()) this.feed({ type: 'heldVotes', from, held: undefined })
   }
 
+  /** Starts another core from genesis and what this one has written. */
+  restarted(): Lone {
+    const { self, validators } = this.core.config
+    const journal = only(this.log, 'persist').flatMap(({ entries }) => entries)
+    return new Lone({ self, validators, restored: { journal } })
+  }
+
   others(): number[] {
     const { validators, self } = this.core.config
     return [...Array(validators).keys()].filter(index => index !== self)
@@ -122,6 +130,7 @@ export class Lone {
   feed(input: Input): Effect[] {
     const effects = step(this.core, input, this.now)
     this.log.push(...effects)
+    for (const { at } of only(effects, 'timer')) this.#timerAt = at
     const all = [...effects]
     for (const effect of effects) {
       if (effect.type !== 'execute') continue
@@ -154,9 +163,10 @@ export class Lone {
     const end = this.now + ms
     const effects: Effect[] = []
     for (;;) {
-      const at = this.core.armedAt
+      const at = this.#timerAt
       if (at === undefined || at > end) break
       this.now = Math.max(this.now, at)
+      this.#timerAt = undefined
       effects.push(...this.feed({ type: 'timer' }))
     }
     this.now = end
@@ -193,3 +203,5 @@ export const only = <T extends Effect['type']>(effects: readonly Effect[], type:
 
 export const committed = (effects: readonly Effect[]): FinalBlock[] =>
   only(effects, 'commit').flatMap(({ blocks }) => blocks)
+
+export const eventsIn = (effects: readonly Effect[]): CoreEvent[] => only(effects, 'report').map(({ event }) => event)
