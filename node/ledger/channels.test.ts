@@ -209,6 +209,12 @@ describe('a claim', () => {
     expect(run(silent.world, by(), expiry + windowMs + 1)).toMatchObject(settled(0, 'expiry'))
   })
 
+  it('C12: a joint close above what the client conceded is no contest', () => {
+    const { world, channel } = opened()
+    run(world, world.close(channel.channel, channel.byClient(4)))
+    expect(run(world, world.close(channel.channel, channel.joint(6)))).toMatchObject(settled(6, 'joint'))
+  })
+
   it('C9, C12: of more than the client conceded contests it; of as much it does not, of less it is refused', () => {
     for (const [index, outcome] of [
       [6, settled(6, 'vendor', { contestedAt: 4 })],

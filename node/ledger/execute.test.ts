@@ -323,6 +323,25 @@ describe('membership', () => {
       { name: 'auditor', action: 'end', certificate: certificateOf('auditor', { notAfter: startTime }) },
       'not_found',
     ],
+    [
+      'an end with another start',
+      { name: 'auditor', action: 'end', certificate: certificateOf('auditor', { notBefore: 1 }) },
+      'not_found',
+    ],
+    [
+      'an end with another key',
+      {
+        name: 'auditor',
+        action: 'end',
+        certificate: { ...certificateOf('auditor'), publicKey: keyOf('third').publicKey },
+      },
+      'not_found',
+    ],
+    [
+      'a known certificate under a new key',
+      { name: 'third', certificate: { ...certificateOf('auditor'), publicKey: keyOf('third').publicKey } },
+      'already_known',
+    ],
     ['an end with another value', { name: 'auditor', action: 'end', tokenValue: 1n }, 'token_value'],
   ] as const)('refuses %s', (_, parts, refusal) => {
     const world = new World()

@@ -58,6 +58,19 @@ describe('the checks that a block costs', () => {
       ],
       checks: 4 + 1,
     }),
+    'tokens that the same block publishes': ({ world }) => {
+      const [first, second] = [world.publication(3, 'alice'), world.publication(3, 'alice')]
+      const payment = spend('alice', [...first.tokens, ...second.tokens.slice(1), alter(second.tokens[0]!)])
+      return { records: [first.signed, second.signed, world.block('alice', [payment])], checks: 1 + 1 }
+    },
+    'a return beside a block with the tokens of somebody else': ({ world, tokens }) => ({
+      records: [world.return('alice', [tokens[0]!]), world.block('bob', [spend('alice', [tokens[1]!])])],
+      checks: 1,
+    }),
+    'tokens that were returned in the same block': ({ world, tokens }) => ({
+      records: [world.return('alice', tokens.slice(0, 3)), world.block('alice', [spend('alice', tokens.slice(0, 3))])],
+      checks: 1 + 3 + 1,
+    }),
     'a return': ({ world, tokens }) => ({ records: [world.return('alice', tokens.slice(0, 3))], checks: 1 }),
     'tokens that another record of the block spends': ({ world, tokens }) => ({
       records: [
@@ -145,5 +158,19 @@ describe('the checks that a block costs', () => {
     expect(open).toHaveLength(21)
     for (const check of open) check()
     expect(expected(world, [block])).toEqual([{ checks: 21, open: 0 }])
+  })
+
+  it('include the holder’s signature for tokens that have expired', () => {
+    const { world, tokens } = start()
+    world.time = tokens[0]!.group.expiry
+    const block = world.block('alice', [spend('alice', tokens)])
+    expect(expected(world, [block])).toEqual([{ checks: 1, open: 1 }])
+    expect(isWithin(world, [block], 0)).toBe(false)
+  })
+
+  it('are none for a record whose signer is not admitted yet', () => {
+    const { world, tokens } = start()
+    const block = world.block('alice', [spend('alice', tokens.map(alter))], {}, 'newcomer')
+    expect(expected(world, [block])).toEqual([{ checks: 0, open: 0 }])
   })
 })

@@ -116,6 +116,14 @@ describe('V0: a payload decided before without being consumed whole', () => {
     expect(again.verdicts).toEqual([['10 duplicate none']])
     expect(again.user?.gammaAfter).toBe(0)
   })
+
+  it('covers a payload of published tokens that stands twice in the first bad block of its user', () => {
+    const { world, tokens } = start()
+    const mixed = spend('alice', [tokens[0]!, tokens[1]!], 'another item')
+    const { verdicts, user } = judge(world, world.block('alice', [spend('alice', [tokens[0]!]), mixed, mixed]))
+    expect(verdicts.at(-1)).toEqual([decided, decided])
+    expect(user?.gammaAfter).toBe(1)
+  })
 })
 
 describe('V1: no such publication', () => {
@@ -389,6 +397,17 @@ describe('V5: consumed or released', () => {
     )
     const others = [1, 126, 129, 254, 257, 298].map(index => tokens[index]!)
     expect(judge(world, world.block('alice', [spend('alice', others)])).verdicts[0]).toEqual(others.map(() => valid))
+  })
+
+  it('names the publication of every token, and only the last payment as pending', () => {
+    const { world, tokens } = start()
+    const later = world.publication(1, 'alice')
+    world.run(later.signed)
+    const payments = [spend('alice', [tokens[0]!, later.tokens[0]!]), spend('alice', [tokens[1]!])]
+    expect(judge(world, world.block('alice', payments)).transactions).toMatchObject([
+      { pending: false, tokens: [{ publication: 1 }, { publication: 2 }] },
+      { pending: true, tokens: [{ publication: 1 }] },
+    ])
   })
 })
 
