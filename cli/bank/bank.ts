@@ -40,6 +40,7 @@ import { openAccount } from './opening.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
 import { type GivenUp, type Redeemed, type Redeemer, Redemptions } from './redemption.ts'
+import type { Refusals } from './refusals.ts'
 import { isFormerKey, type ReputationEvidence, Reputations } from './reputation.ts'
 import type { Reputation } from './reputation-store.ts'
 import { type Returned, Returns } from './returns.ts'
@@ -108,6 +109,7 @@ export class Bank {
   readonly home: BankHome
   readonly client: LedgerClient
   readonly book: MemberBook
+  readonly refusals: Refusals
   readonly #context: Context
   readonly #records: BankRecords
   readonly #issuing: Issuing
@@ -130,6 +132,7 @@ export class Bank {
     this.home = context.home
     this.client = client
     this.book = book
+    this.refusals = context.refusals
     this.#follower = follower
     this.#context = context
     this.#value = context.home.members.named('bank', context.home.name).tokenValue

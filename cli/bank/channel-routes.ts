@@ -29,7 +29,7 @@ export function addChannelRoutes(server: FastifyInstance, bank: Bank): void {
       if (!bytesEqual(terms.client, callerOf(request).facts.publicKey))
         throw new MupibError('wrong_role', 'only its client has a channel opened', { field: 'terms' })
       const signatures = { client: bytesOfHex(request.body.client), vendor: bytesOfHex(request.body.vendor) }
-      return channelToJson(await bank.openChannel({ terms, signatures }))
+      return channelToJson(await bank.refusals.guard(request, () => bank.openChannel({ terms, signatures })))
     },
   )
   addChannelBookRoutes(server, bank.channels, { network: bank.home.network, ...parties })

@@ -21,6 +21,7 @@ import { BooksDraft } from './books-draft.ts'
 import { neededFor } from './channel-rules.ts'
 import { fundsError } from './errors.ts'
 import type { BankHome } from './home.ts'
+import { Refusals } from './refusals.ts'
 import { ReputationStore } from './reputation-store.ts'
 import { type BankSequence, BankStore, createRecordStore } from './store.ts'
 
@@ -34,6 +35,7 @@ export class Context {
   readonly accounts: AccountStore
   readonly channels: ChannelStore
   readonly reputations: ReputationStore
+  readonly refusals: Refusals
   /** What customers may have added to the ledger. */
   readonly shares: LedgerShares
   /**
@@ -59,6 +61,7 @@ export class Context {
     this.accounts = new AccountStore(database)
     this.channels = new ChannelStore(database)
     this.reputations = new ReputationStore(database, this.accounts)
+    this.refusals = new Refusals(database, operations => this.write(operations))
     this.shares = new LedgerShares(home.genesis, database)
     this.#database = database
     this.#keys = validatorKeys(home.genesis)

@@ -100,14 +100,6 @@ describe('accounts', () => {
     expect((await served.bank.books()).check.faults).toEqual([])
   })
 
-  it('pay no debit that was signed before the start, which may have been refused then', async () => {
-    const account = keyText(await served.party('vendor', 9n))
-    const start = vi.spyOn(served.bank, 'startedAt', 'get').mockReturnValue(Date.now() + 200_000)
-    const asked = served.ask(served.operator, 'POST', '/debits', { account, amount: '9', reference: 'recorded' })
-    await expect(asked.finally(() => start.mockRestore())).rejects.toMatchObject({ code: 'rate_limited' })
-    expect(served.bank.account(account).balance).toBe(9n)
-  })
-
   it('take each deposit once, up to 2^63 - 1', async () => {
     const user = await served.party('user')
     const account = keyText(user)

@@ -73,7 +73,7 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
     routes.get('/openapi.json', { config: { access: 'anyone' }, schema: { hide: true } }, () => server.swagger())
     addPartyRoutes(routes, bank)
     addOperatorRoutes(routes, operations, bank)
-    addTokenRoutes(routes, operations)
+    addTokenRoutes(routes, operations, bank)
     addChannelRoutes(routes, bank)
     addMemberRoute(routes, bank.book, () => bank.startedAt)
     done()
@@ -114,8 +114,8 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     '/withdrawals',
     { config: { access: ['user'], work: workOf.withdrawal }, schema: withdrawal },
     async request => {
-      const handed = await bank.issueFinal({ ...request.body, holder: holderOf(request) }, read =>
-        server.scan(request, read),
+      const handed = await bank.refusals.guard(request, () =>
+        bank.issueFinal({ ...request.body, holder: holderOf(request) }, read => server.scan(request, read)),
       )
       return { order: handed.order, ...handedOutToJson(handed), balance: bank.account(accountOf(request)).balance }
     },
@@ -193,23 +193,18 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
 }
 
 function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, bank: Bank): void {
-  const { openAccount, accounts, deposit, debit, books } = bankSchemas
+  const { openAccount, accounts, books } = bankSchemas
   server.post<{ Body: { certificate: string } }>('/accounts', { schema: openAccount }, request =>
     operations.open(request.body.certificate),
   )
   server.get<{ Querystring: { name?: string } }>('/accounts', { ...operatorScan, schema: accounts }, request =>
     operations.accounts(request.query.name),
   )
-  server.post<{ Body: CashJson }>('/deposits', { schema: deposit }, ({ body }) =>
-    operations.deposit(body.account, body.amount, body.reference),
-  )
-  server.post<{ Body: CashJson }>('/debits', { schema: debit }, ({ body, signed }) => {
-    // A start forgets which requests were refused. An eavesdropper could have one booked that nobody then pays out.
-    const retryAfterMs = bank.startedAt - signed!.facts.time
-    if (retryAfterMs > 0)
-      throw new MupibError('rate_limited', 'this debit was signed before the bank started', { retryAfterMs })
-    return operations.debit(body.account, body.amount, body.reference)
-  })
+  for (const kind of ['deposit', 'debit'] as const)
+    server.post<{ Body: CashJson }>(`/${kind}s`, { schema: bankSchemas[kind] }, request => {
+      const { account, amount, reference } = request.body
+      return bank.refusals.guard(request, () => operations[kind](account, amount, reference))
+    })
   server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
   server.get<{ Params: { record: string } }>('/redemptions/:record', { schema: bankSchemas.paidFor }, ({ params }) => {
     const redemption = bank.redemption(params.record)
@@ -217,7 +212,7 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, 
   })
 }
 
-function addTokenRoutes(server: FastifyInstance, operations: BankOperations): void {
+function addTokenRoutes(server: FastifyInstance, operations: BankOperations, bank: Bank): void {
   const { status, publications, tokens, proof, issue, publish } = bankSchemas
   server.get('/status', { config: { access: 'anyone' }, schema: status }, () => operations.status())
   server.get('/publications', { ...operatorScan, schema: publications }, () => operations.publications())
@@ -232,10 +227,13 @@ function addTokenRoutes(server: FastifyInstance, operations: BankOperations): vo
   server.post<{ Body: { holder: string; count: number; order?: string }; Querystring: { publish?: string } }>(
     '/issue',
     { schema: issue },
-    ({ body, query, signed }) => {
+    request => {
+      const { body, query, signed } = request
       // repeating a request repeats its order
       const order = { order: signed!.facts.nonce, ...body }
-      return query.publish === '0' ? operations.issue(order) : operations.issueFinal(order)
+      return bank.refusals.guard<object>(request, () =>
+        query.publish === '0' ? operations.issue(order) : operations.issueFinal(order),
+      )
     },
   )
   server.post('/publish', { schema: publish }, () => operations.publish())
