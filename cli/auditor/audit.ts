@@ -3,7 +3,7 @@
 import { validatorKeys } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
-import { storeLost } from '../../proto/statements.ts'
+import { isGivenUp } from '../../proto/statements.ts'
 import type { Auditor } from './auditor.ts'
 import type { BlockOf, OpenRedemption } from './money-store.ts'
 import { bookedOf } from './store.ts'
@@ -197,10 +197,10 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
   const faults: string[] = []
   const rows: SettledRow[] = []
   for await (const { payload, vendor, vendorName, worth, transfer } of money.settlements(after)) {
-    const { answer, reason } = store.payments.authorization(payload)?.statement ?? {}
-    // what a thief of the key had prepared is declined when its vendor asks
-    const isBait = reason === storeLost && vendorName === ''
-    if (answer !== 'approved' && !isBait) faults.push(`payment ${payload} is not delivered`)
+    const answer = store.payments.authorization(payload)?.statement.answer
+    // a recovery books what a thief of the key has had paid, also for payments that are declined
+    const isThiefs = answer !== undefined && isGivenUp(answer) && vendorName === ''
+    if (answer !== 'approved' && !isThiefs) faults.push(`payment ${payload} is not delivered`)
     else if (vendorName !== '' && !store.payments.presented(payload)) faults.push(`payment ${payload} is not kept`)
     rows.push({
       payload,

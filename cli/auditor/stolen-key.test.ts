@@ -87,13 +87,14 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
 })
 
-function transferNothing(
+function transferAsThief(
   world: AuditorWorld,
   { network, fingerprint: signer, key, certificate }: AuditorHome,
   payload: string,
+  amount = 0n,
 ) {
   const order = { network, signer, payload, time: Date.now(), bank: 'bank', payee: world.vendor.key.publicKey }
-  return world.bank.transfer([signStatement({ kind: 'transfer', ...order, amount: 0n }, key)], certificate)
+  return world.bank.transfer([signStatement({ kind: 'transfer', ...order, amount }, key)], certificate)
 }
 
 /** Starts an auditor and a user, then lets a thief act with the auditor's key, and recovers with another. */
@@ -106,7 +107,7 @@ async function afterTheft(
   const robbed = await world.auditor({ withholding: 0, ...own }, store)
   const user = await world.user(2)
   await robbed.close()
-  await steal(world, user, payload => transferNothing(world, robbed.home, payload))
+  await steal(world, user, payload => transferAsThief(world, robbed.home, payload))
   const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
   world.onClose(() => auditor.close())
   return { world, user, auditor, store }
@@ -162,6 +163,36 @@ it('reconciles after it has taken back such an approval, and is not stopped by w
   await restarted.storeCheck.hear('vendor-1', statementToText(approval))
 })
 
+it.for([
+  ['before the theft', 0n],
+  ['before the theft', 5n],
+  ['before the theft, and which is in the thief’s block', 0n],
+  ['by the verdict on the thief’s block', 0n],
+] as const)('books a thief’s transfer for a payment that was declined %s (%s)', async ([when, amount]) => {
+  const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(2)
+  const isPending = when.startsWith('by the verdict')
+  const payment = isPending
+    ? world.pay(user, user.tokens.map(altered))
+    : (await world.buy(robbed, user, user.tokens, { details: { deadline: 1 } })).payment
+  await robbed.close()
+  if (when.endsWith('block')) decideBlock(world.net.ledger, user.identity.key, [payment], isPending)
+  await transferAsThief(world, robbed.home, world.digest(payment), amount)
+
+  const home = await rekey(world, robbed.home)
+  await (await world.auditorAt(home, store, true)).close()
+  // a second recovery finds the same transfer
+  const auditor = await world.auditorAt(home, store, true)
+  world.onClose(() => auditor.close())
+  await auditor.flush()
+  const { checks } = await reconcile({ dir: home.dir } as Output, () => auditBooks(auditor))
+  expect(checks.filter(({ holds }) => !holds)).toEqual([])
+  expect(await booksJson(auditor)).toMatchObject({ vendors: [{ paid: amount }] })
+  expect(await answersTo(world, auditor, user, [payment])).toEqual([expect.stringMatching(/^declined/)])
+})
+
 it.for(['outside any block', 'in the thief’s block'])(
   'approves no held payment because a thief has had it paid with nothing, %s',
   async where => {
@@ -174,7 +205,7 @@ it.for(['outside any block', 'in the thief’s block'])(
     expect(await answersTo(world, robbed, user, [first, held])).toEqual(['pending', 'pending'])
     await robbed.close()
     for (const validator of world.net.validators) validator.script = undefined
-    await transferNothing(world, robbed.home, world.digest(held))
+    await transferAsThief(world, robbed.home, world.digest(held))
     if (where !== 'outside any block') decideBlock(world.net.ledger, user.identity.key, [first, held])
 
     const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)

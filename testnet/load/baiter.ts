@@ -7,7 +7,6 @@ import { CertificateChecks } from '../../cli/shared/identity.ts'
 import type { PresentedPayment } from '../../cli/shared/payment.ts'
 import { serviceNamed } from '../../cli/shared/services.ts'
 import { openVendorHome } from '../../cli/vendor/home.ts'
-import type { Digest } from '../../proto/hash.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import type { Actor } from '../network/folders.ts'
 import type { SeededRandom } from '../shared/random.ts'
@@ -19,14 +18,11 @@ const paymentsMax = 3
 export class Baiter {
   readonly #market: Market
   readonly #openUser: () => Promise<CheatingShopper>
-  readonly #digests: Set<Digest>
   #user: CheatingShopper | undefined
   /** Those whose transfer the bank has confirmed. */
   readonly #prepared: SignedPurchase[] = []
 
-  /** @param digests gets that of each payment, before the bank hears of it */
-  constructor(market: Market, openUser: () => Promise<CheatingShopper>, digests: Set<Digest>) {
-    this.#digests = digests
+  constructor(market: Market, openUser: () => Promise<CheatingShopper>) {
     this.#market = market
     this.#openUser = openUser
   }
@@ -59,7 +55,6 @@ export class Baiter {
     for (let made = 0; made < paymentsMax; made++) {
       const behaviour = made === 0 ? 'honest' : 'double-spend'
       const signed = this.#user.sign({ ...purchase, behaviour }, count, genesis.timing.paymentMs)
-      this.#digests.add(signed.payment.digest)
       const transfer = signStatement({ ...terms, payload: signed.payment.digest, time: Date.now() }, stolen.key)
       const body = { transfers: [statementToJson(transfer)] }
       await signedCall(caller, serviceNamed(files.servicesFile, own.bank, 'bank'), 'POST', '/transfers', body)

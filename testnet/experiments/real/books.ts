@@ -12,7 +12,6 @@ import { actorNamed } from '../../network/folders.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
 import type { MoneySeen, Seen } from '../history.ts'
-import type { Field } from './field.ts'
 import type { StoredChain } from './stores.ts'
 
 const answerLimitMs = 15_000
@@ -100,14 +99,11 @@ async function issuedBy([bank, call]: readonly [string, Operator]): Promise<Bank
   return books.outstandingTokens.map(row => ({ ...row, bank, isUnpaid: unpaid.includes(row.publication) }))
 }
 
-/** What explains some differences between the books. */
-type Known = Pick<Field, 'revoked' | 'bait'>
-
 /** Has an auditor hold its books against those of its banks and of the vendors. */
 async function accountsOf(
   { files }: Market,
   auditor: string,
-  { revoked, bait }: Known,
+  revoked: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<MoneySeen['books']> {
   const dir = auditor === files.auditor.name ? files.dir : actorNamed(files, auditor).folder
@@ -119,13 +115,10 @@ async function accountsOf(
   if (missing) throw new MupibError('unreachable', `${auditor} cannot reconcile: ${missing.reason}`)
   // its outbox has said that it is empty, so nobody sends these any more
   const forgotten = inFlight.transfers.count + inFlight.redemptions.count
-  // a recovery books no transfer for a payment that it declines
-  const isBait = (fault: string): boolean =>
-    bait.has(/^payment (\w+) .*: nothing here, 0 there$/.exec(fault)?.[1] ?? '')
   return [...checks, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
     ({ check, expected, found, faults }) => {
       // `countMoney` looks at those
-      const fault = faults.find(text => !unpaidFault.test(text) && !isBait(text))
+      const fault = faults.find(text => !unpaidFault.test(text))
       return { name: `${check} (${auditor})`, left: expected, right: found, fault }
     },
   )
@@ -135,12 +128,12 @@ async function accountsOf(
 export async function readBooks(
   network: Market,
   users: readonly WalletShopper[],
-  known: Known,
+  revoked: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<BooksSeen> {
   const issued = (await Promise.all([...network.banks].map(issuedBy))).flat()
   const accounts = (
-    await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, known, signal)))
+    await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, revoked, signal)))
   ).flat()
   const insurance = await Promise.all(
     [...network.auditors].map(async ([name, auditor]) => {

@@ -66,8 +66,6 @@ export class Field {
   readonly revoked = new Set<string>()
   /** Members whose key a thief can still use. A recovery would take its records for their own. */
   readonly robbed = new Set<string>()
-  /** Digests of the payments for which a thief has ordered a transfer of nothing. */
-  readonly bait = new Set<string>()
   /** What faults leave to do once all payments are answered. */
   readonly lastSteps: (() => Promise<void>)[] = []
   /** Auditors that are no members any more, and whose books nobody can read. */

@@ -157,7 +157,7 @@ export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, acc
   const accomplice = hasAccomplice && owner.kind === 'auditor' ? await Accomplice.create(field.files) : undefined
   if (accomplice) field.lastSteps.push(() => cancelFrozen(context, member, accomplice))
   const openUser = () => purchases.addCheat('baiter', member)
-  const baiter = bait && owner.kind === 'auditor' ? new Baiter(context.network, openUser, field.bait) : undefined
+  const baiter = bait && owner.kind === 'auditor' ? new Baiter(context.network, openUser) : undefined
   if (baiter) field.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
   const theft = { owner, users: purchases.honest, tricks, accomplice, baiter, random, onRecord }
   field.robbed.add(member)
