@@ -142,6 +142,16 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
   ['stays below W', 'at first', isOver => [blockOfAlice(1, { tokens: isOver ? 12 : 11, pending: 3 })]],
   [
     'stays below W',
+    'after a thief has named another',
+    isOver => [
+      { type: 'stolen', record: 'record 1' },
+      blockOfAlice(1, { w0: 100 }),
+      blockOfAlice(2, { w0: undefined, tokens: isOver ? 9 : 8 }),
+      { ...blockOfAlice(3, {}), user: 'bob' },
+    ],
+  ],
+  [
+    'stays below W',
     'two blocks after a charge',
     isOver => [
       blockOfAlice(1, { gammaAfter: 5 }),

@@ -1,4 +1,5 @@
 // Rules of money that follow from the expiries, trust and dispute windows of a run's records.
+import { limits } from '../../../proto/limits.ts'
 import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt, stolenIn } from '../../experiments/checkers/inquiry.ts'
 import type { Checker, Run } from '../../experiments/history.ts'
 import { floodClient } from '../../load/flood-records.ts'
@@ -46,10 +47,14 @@ const exposureBounded: Checker = run => {
   const stolen = stolenIn(run)
   // a thief approves as much as it likes
   const thieves = new Set([...eventsOf(run, 'accomplice')].map(({ user }) => user))
+  // and an auditor goes by its own W0, whatever a thief's first block names
+  const own = [...eventsOf(run, 'record')].filter(({ block, digest }) => block?.w0 !== undefined && !stolen.has(digest))
+  const ownW0 = new Map(own.map(({ signer, block }) => [signer, block!.w0]))
   for (const { user = '', block, signer, number, refusal, digest } of eventsOf(run, 'record')) {
     if (!block || refusal !== undefined || thieves.has(user)) continue
-    const { tokens, pending, gammaBefore, gammaAfter, w0 } = block
-    const status = statuses.get(user) ?? { w0: w0 ?? 0, blockSize: w0 ?? 0 }
+    const { tokens, pending, gammaBefore, gammaAfter } = block
+    const w0 = stolen.has(digest) ? (ownW0.get(signer) ?? limits.blockTokens) : (block.w0 ?? 0)
+    const status = statuses.get(user) ?? { w0, blockSize: w0 }
     const ofAuditor = known.get(`${signer}/${user}`) ?? []
     // what a lost store had delivered comes on top, and it may have known a larger W
     const bound = (ofAuditor.at(-2) ?? status.w0) + (harmed.has(signer) ? status.w0 : 0)
