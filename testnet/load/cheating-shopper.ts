@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { identityOf } from '../../cli/shared/actor-home.ts'
 import { readAuthorization } from '../../cli/shared/authorization.ts'
-import { type CallerIdentity, signedCall } from '../../cli/shared/http.ts'
+import { type CallerIdentity, replyBytes, signedCall } from '../../cli/shared/http.ts'
 import { CertificateChecks } from '../../cli/shared/identity.ts'
 import { informationDigest } from '../../cli/shared/information.ts'
 import { MemberNews } from '../../cli/shared/member-news.ts'
@@ -18,6 +18,7 @@ import { type MadePayment, Purse } from './purse.ts'
 import {
   againMs,
   lastWordMs,
+  type OpenOrder,
   type Payment,
   refusalIn,
   Shopper,
@@ -48,6 +49,7 @@ export class CheatingShopper extends Shopper {
   readonly #withdrawn = new Set<LooseToken>()
   readonly #auditors: readonly string[]
   readonly #caller: CallerIdentity
+  openOrders: OpenOrder[] = []
   readonly #news: MemberNews
   #payments = 0
 
@@ -67,7 +69,8 @@ export class CheatingShopper extends Shopper {
     this.purse = new Purse(home.network, home.key)
     this.#auditors = auditors
     const { signal } = this.leaving
-    this.#caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots), signal }
+    const checks = new CertificateChecks(home.roots)
+    this.#caller = { identity: identityOf(home), checks, signal, replyBytesMax: replyBytes.long }
   }
 
   protected get free(): number {
@@ -94,8 +97,10 @@ export class CheatingShopper extends Shopper {
 
   protected async order(count: number, until: number): Promise<void> {
     const order = randomBytes(16).toString('hex')
+    this.openOrders.push({ order, count })
     const reply = await this.#askBank<Record<string, unknown>>('/withdrawals', { order, count }, until)
     const { tokens } = await this.#news.read(() => checkWithdrawn(reply, this.home, count))
+    this.openOrders = this.openOrders.filter(open => open.order !== order)
     for (const token of tokens) this.#withdrawn.add(token)
     this.purse.add(tokens)
   }

@@ -3,6 +3,7 @@
 import { setMaxListeners } from 'node:events'
 import { basename, dirname } from 'node:path'
 import { serialText } from '../../cli/shared/serial.ts'
+import type { Withdrawal } from '../../cli/wallet/entries.ts'
 import type { WalletHome } from '../../cli/wallet/wallet.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -37,14 +38,14 @@ export interface ShopperOptions {
   readonly deadlineMs: number
 }
 
+export type OpenOrder = Pick<Withdrawal, 'order' | 'count'>
+
 /** What became of tokens, by their serials. */
 export interface TokensGone {
   /** By the ledger. */
   readonly isConsumed: (serial: string) => boolean
   /** The bank has kept what they were worth. */
   readonly isExpired: (serial: string) => boolean
-  /** The bank has issued the tokens of this order, which the wallet may never have fetched. */
-  readonly isFilled: (order: string) => boolean
 }
 
 /** Why the outcome of a payment is unknown although its auditor has approved it. */
@@ -102,6 +103,8 @@ export abstract class Shopper {
     return basename(dirname(this.home.store))
   }
 
+  /** Orders whose tokens it has not got. The bank may have filled them. */
+  abstract readonly openOrders: readonly OpenOrder[]
   /** How many tokens it can spend now. */
   protected abstract readonly free: number
   /** Withdraws tokens, at most as many as one publication holds. */

@@ -211,13 +211,12 @@ export class WalletShopper extends Shopper {
     return this.wallet.book.openEntries.filter(entry => entry.kind === 'withdrawal')
   }
 
-  held({ isConsumed, isExpired, isFilled }: TokensGone): { free: number; pledged: number } {
+  held({ isConsumed, isExpired }: TokensGone): { free: number; pledged: number } {
     const { home, book } = this.wallet
     const held = [...book.tokens.values()].filter(token => !isExpired(serialOf(home, token)))
     const free = held.filter(({ state }) => state.kind === 'free').length
     const pledged = held.filter(token => token.state.kind !== 'free' && !isConsumed(serialOf(home, token))).length
-    const unfetched = this.openOrders.reduce((sum, { order, count }) => sum + (isFilled(order) ? count : 0), 0)
-    return { free, pledged: pledged + unfetched }
+    return { free, pledged }
   }
 
   override async close(): Promise<void> {

@@ -6,6 +6,7 @@ import { atMost } from '../../../cli/shared/timers.ts'
 import { eventOf } from '../../../cli/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { type Market, type Operator, statementAt } from '../../load/market.ts'
+import type { PurchaseLoad } from '../../load/purchase-load.ts'
 import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
 import type { WalletShopper } from '../../load/wallet-shopper.ts'
 import { actorNamed } from '../../network/folders.ts'
@@ -65,7 +66,7 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
   return flushed.every(isThrough => isThrough)
 }
 
-async function filledOrders({ banks }: Market, users: readonly WalletShopper[]): Promise<Set<string>> {
+async function filledOrders({ banks }: Market, users: readonly Shopper[]): Promise<Set<string>> {
   const waiting = users.filter(({ openOrders }) => openOrders.length > 0)
   const statements = await Promise.all(
     waiting.flatMap(({ key }) => [...banks.values()].map(bank => statementAt(bank, key))),
@@ -127,7 +128,7 @@ async function accountsOf(
 /** Asks banks and auditors for their books. Throws where one of them does not answer. */
 export async function readBooks(
   network: Market,
-  users: readonly WalletShopper[],
+  { shoppers, honest }: Pick<PurchaseLoad, 'shoppers' | 'honest'>,
   revoked: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<BooksSeen> {
@@ -149,7 +150,7 @@ export async function readBooks(
       }
     }),
   )
-  const [filled, abandoned] = await Promise.all([filledOrders(network, users), abandonedTokens(network, users)])
+  const [filled, abandoned] = await Promise.all([filledOrders(network, shoppers), abandonedTokens(network, honest)])
   return { issued, filled, abandoned, accounts, insurance }
 }
 
@@ -211,10 +212,12 @@ export function countMoney(
   const gone = {
     isConsumed: (serial: string) => consumed.has(serial) || returned.has(serial),
     isExpired: (serial: string) => isBooked(serial) || late.has(serial),
-    isFilled: (order: string) => filled.has(order),
   }
   const held = holders.map(holder => holder.held(gone))
   const unsent = abandoned.filter(serial => !gone.isConsumed(serial) && !gone.isExpired(serial))
+  const unfetched = holders
+    .flatMap(({ openOrders }) => openOrders)
+    .reduce((total, { order, count }) => total + (filled.has(order) ? count : 0), 0)
   const redeemed = sum(row => row.redeemed)
   // of what was spent, the bank has kept what nobody redeemed in time
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
@@ -230,7 +233,7 @@ export function countMoney(
   return {
     issued: sum(row => row.issued),
     held: held.reduce((total, { free }) => total + free, 0),
-    queued: held.reduce((total, { pledged }) => total + pledged, unsent.length),
+    queued: held.reduce((total, { pledged }) => total + pledged, unsent.length + unfetched),
     consumedUnredeemed: due - paid,
     redeemed,
     takenBack: sum(row => row.returned),

@@ -101,7 +101,7 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
 async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen> {
   const { context, purchases } = run
   for (let attempt = 1; ; attempt++) {
-    const all = await readBooks(marketOf(run), purchases.honest, run.field.revoked, signal)
+    const all = await readBooks(marketOf(run), purchases, run.field.revoked, signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...context.lost].some(till => name.startsWith(`${till} has delivered`))
