@@ -152,6 +152,8 @@ const actions = {
   }),
   /** Honest users name the next auditor, and their own one again when the fault ends. */
   changeAuditor: plain,
+  /** Honest users have no money at their banks until the fault ends. */
+  emptyAccounts: plain,
   /** The authority ends an auditor's membership for good. */
   remove: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
   /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
@@ -273,7 +275,7 @@ const load = z
     /** Payments per second, of all users together. */
     rate: z.number().positive().max(2_000).default(10),
     /** Tokens of a payment, at most. */
-    tokens: z.number().int().min(1).max(64).default(3),
+    tokens: z.number().int().min(1).max(limits.paymentTokens).default(3),
     /** How long the tokens last that users have at first; then they order more. Left out, as long as the run. */
     stock: duration.optional(),
     /** How long a payment may be presented: by default longer than a service takes to restart. */

@@ -331,6 +331,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     restoreWallets: '{}',
     changeBank: '{party: users}',
     changeAuditor: '{}',
+    emptyAccounts: '{}',
     remove: '{member: auditor-2}',
     renew: '{member: bank}',
     admit: '{member: auditor}',

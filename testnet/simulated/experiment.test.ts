@@ -108,7 +108,7 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
     // these need another network, and have a test below or in planted-bugs.test.ts
-    const elsewhere = ['join', 'remove', 'restoreWallets', 'changeBank', 'changeAuditor', 'stealKey']
+    const elsewhere = ['join', 'remove', 'restoreWallets', 'changeBank', 'changeAuditor', 'stealKey', 'emptyAccounts']
     const notGiven = ['littleHeap', 'noDescriptors']
     expect([...given, ...elsewhere, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
   })
@@ -174,6 +174,18 @@ describe('every rule holds in spite of faults', () => {
       phases: { warmUp: '300ms', faults: '900ms', settle: '2s' },
     })
     expect(broken(seen)).toEqual([])
+  })
+
+  it('also when a user has no money for a while', async () => {
+    const seen = await run({
+      network: { validators: 1 },
+      load: { users: 1, vendors: 1, rate: 20, probes: 0, stock: '50ms' },
+      faults: [{ at: '0s', for: '700ms', emptyAccounts: {} }],
+      phases: { warmUp: '0s', faults: '700ms', settle: '400ms' },
+    })
+    expect(broken(seen)).toEqual([])
+    const outcomes = seen.history.flatMap(event => (event.type === 'payment' ? event.outcome : []))
+    expect(outcomes.join(' ')).toMatch(/(unsent ){5}.*delivered/)
   })
 
   it('also when a user goes to the other bank and the other auditor, and back', async () => {

@@ -1,4 +1,4 @@
-// Users who interrupt their wallet, or go back to a backup or an old copy of it.
+// Users who interrupt their wallet, go back to a backup or an old copy of it, or run out of money.
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
@@ -8,6 +8,7 @@ import { byAge, tokenName } from '../../../../cli/wallet/rules.ts'
 import { Wallet } from '../../../../cli/wallet/wallet.ts'
 import { copyStore } from '../../../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
+import { statementAt } from '../../../load/market.ts'
 import { unlessBug } from '../../../load/shopper.ts'
 import type { WalletShopper } from '../../../load/wallet-shopper.ts'
 import { type Begin, nothingToEnd } from './fault.ts'
@@ -63,5 +64,27 @@ export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder
       await atMost(1_000, Promise.resolve(returning))
       await Promise.all(wallets.map(wallet => tryCopy(wallet).catch(unlessBug)))
     },
+  }
+}
+
+/**
+ * The operator debits what honest users have at their banks, so that their orders are refused, and deposits it again when
+ * the fault ends. A call that fails is not repeated: the rules have to hold with any balance.
+ */
+export const emptyAccounts: Begin<'emptyAccounts'> = async ({ purchases: { honest }, network, random }) => {
+  const empty = async ({ key: account, wallet }: WalletShopper) => {
+    const bank = network.banks.get(wallet.home.own.bank)!
+    const { balance } = (await statementAt(bank, account)).account
+    const cash = { account, amount: balance, reference: `emptied ${random.word()}` }
+    await bank('POST', '/debits', cash)
+    return () => bank('POST', '/deposits', cash)
+  }
+  const emptied = honest.map(user => empty(user).catch(error => void unlessBug(error)))
+  const refills = (await Promise.all(emptied)).filter(refill => refill !== undefined)
+  const end = async (): Promise<void> => void (await Promise.all(refills.map(refill => refill().catch(unlessBug))))
+  return {
+    nodes: honest.map(({ name }) => name),
+    text: `accounts of users are emptied: ${refills.length} of ${honest.length}`,
+    end,
   }
 }
