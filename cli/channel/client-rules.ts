@@ -14,7 +14,7 @@
 //    would open all later locks.
 // CC7 A vendor may sign a joint close below what it was paid, never above it: it gives money back, and the client
 //    signs the same.
-// CC8 If the vendor is silent, the client closes alone, early enough before expiry to reach the ledger in time.
+// CC8 Payments end shortly before expiry. Until expiry the client can close alone, which only gets its money back sooner.
 
 import { bytesEqual } from '../../proto/bytes.ts'
 import { type ChannelClaim, signClose, verifyClose } from '../../proto/channel/claims.ts'
@@ -83,8 +83,6 @@ export type ClientEvent =
   | { readonly type: 'received'; readonly message: VendorMessage }
   | { readonly type: 'close' }
   | { readonly type: 'close_alone'; readonly now: number }
-  /** Block time, as far as the client knows. */
-  | { readonly type: 'time'; readonly now: number }
 
 export type ClientEffect =
   /** This must be on disk before any later effect. */
@@ -165,10 +163,6 @@ export function stepClient(context: ClientContext, state: ClientState, event: Cl
       return close(context, state)
     case 'close_alone':
       return closeAlone(context, state, event.now)
-    case 'time':
-      return isExpired(context, event.now) && (state.phase === 'open' || state.phase === 'closing')
-        ? closeAlone(context, state, event.now)
-        : still(state)
   }
 }
 

@@ -289,11 +289,6 @@ export class ChannelClient {
     })
   }
 
-  /** Reports the time of a new block. Shortly before expiry, the client closes. */
-  time(now: number): void {
-    this.#tell({ type: 'time', now })
-  }
-
   /** Cuts the stream; the store stays. Refuses whoever waits. */
   async stop(): Promise<void> {
     await this.#link?.close()

@@ -270,11 +270,10 @@ describe('a client', () => {
 
   it('closes alone before expiry, and not after (CC8)', () => {
     const pair = pairOf().pay(2)
-    expect(pair.tellClient({ type: 'time', now: testExpiry - 20_000 })).toEqual([])
     expect(pair.tellClient({ type: 'pay', item: noItem, now: testExpiry - 9_000 })).toEqual([
       { type: 'refuse', reason: 'expired' },
     ])
-    pair.tellClient({ type: 'time', now: testExpiry - 9_000 })
+    pair.tellClient({ type: 'close_alone', now: testExpiry - 9_000 })
     expect(pair.claim()).toMatchObject({ form: 'client', index: 2 })
     const late = pairOf().pay(2)
     expect(late.tellClient({ type: 'close_alone', now: testExpiry })).toEqual([{ type: 'refuse', reason: 'expired' }])

@@ -161,9 +161,9 @@ export class ChannelShopper {
     })
     const paying = connection.client
     client = paying
-    // CC8: in time for the ledger
+    // as a user would whose vendor is silent, in time for the ledger
     const endMs = expiry - channelLimits.expiryMarginMs - Date.now()
-    const expiring = setTimeout(() => paying.time(Date.now()), Math.max(0, endMs) + 1)
+    const expiring = setTimeout(() => void paying.closeAlone().catch(() => {}), Math.max(0, endMs) + 1)
     try {
       const ending = payAll(paying, load, until)
       await this.#insist(
