@@ -362,3 +362,20 @@ describe('a channel', () => {
     expect((await close()).state).not.toBe('open')
   })
 })
+
+it('each bank pays for its own tokens in a block, whatever numbers the other’s publications have', async () => {
+  const auditor = await auditorAt('bank')
+  await world.till('kiosk')
+  let wallet = await world.wallet('alice')
+  await wallet.withdraw(3)
+  await wallet.pay(item(3n))
+  wallet = await moved(wallet, 'bank-2')
+  for (const count of [1, 1]) await wallet.withdraw(count)
+  await wallet.pay(item(2n))
+  await auditor.flush()
+  const { redemptions } = await auditBooks(auditor)
+  expect(redemptions).toMatchObject([
+    { bank: 'bank', amount: '3', state: 'redeemed' },
+    { bank: 'bank-2', amount: '2', state: 'redeemed', record: redemptions[0]!.record },
+  ])
+})

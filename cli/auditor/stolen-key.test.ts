@@ -334,6 +334,22 @@ it('does not call a token consumed that only an unsigned payment has used', asyn
   expect(await tokenStates(auditor, user.key, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unsure' })
 })
 
+it('pays the vendor that shows an approval, not whom the transfer beside it names', async () => {
+  const world = await startWorld()
+  const auditor = await world.auditor({ withholding: 0 })
+  world.onClose(() => auditor.close())
+  const user = await world.user(2)
+  const payment = world.pay(user, user.tokens)
+  const { network, fingerprint: signer, key } = auditor.home
+  const heading = { network, signer, payload: world.digest(payment), time: Date.now() }
+  const approval = signStatement({ kind: 'authorization', ...heading, answer: 'approved', reason: '', block: 0 }, key)
+  const order = signStatement({ kind: 'transfer', ...heading, bank: 'bank', payee: key.publicKey, amount: 2n }, key)
+  const shown = { authorization: statementToJson(approval), transfer: statementToJson(order) }
+  await auditor.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
+  await auditor.flush()
+  expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(2n)
+})
+
 interface Showing {
   /** Of the transfer that is shown, if any. */
   readonly amount?: bigint | undefined

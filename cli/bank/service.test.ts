@@ -12,7 +12,7 @@ import type { Identity } from '../shared/identity.ts'
 import { paymentDigest, returnToJson } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { signRequest } from '../shared/signed-http.ts'
-import { admit, decideBlock, identify } from '../testing/bank.ts'
+import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { keyText, order, ServedBank } from '../testing/bank-service.ts'
 import { payWith, returnWith, userKey } from '../testing/homes.ts'
 import { statementRowsMax } from './json.ts'
@@ -55,6 +55,8 @@ describe('accounts', () => {
       account: { name: 'carol', role: 'vendor' },
     })
     const asVendor = await identify(served.net, 'vendor', 'carol-2', userKey('carol 1'))
+    const namesake = await identify(served.net, 'user', 'caroline', replacing.key)
+    await expect(served.withdraw(namesake, 1)).rejects.toMatchObject({ code: 'conflict' })
     await expect(served.open(asVendor)).rejects.toMatchObject({ code: 'conflict' })
     await expect(served.open(await identify(served.net, 'bank', 'bank-2'))).rejects.toMatchObject({
       code: 'wrong_role',
@@ -82,6 +84,18 @@ describe('accounts', () => {
     )
   })
 
+  it('of a revoked key get no new tokens from the operator, but those of an earlier order', async () => {
+    const user = await served.party('user', 5n)
+    const issue = (number: number) =>
+      served.ask(served.operator, 'POST', '/issue', { holder: keyText(user), count: 1, order: order(number) })
+    const first = await issue(1)
+    const { fingerprint } = user.certificate.facts
+    revoke(served.net, fingerprint)
+    await until(() => served.bank.home.members.isRevoked(fingerprint))
+    await expect(issue(2)).rejects.toMatchObject({ code: 'certificate_dead' })
+    expect(await issue(1)).toEqual(first)
+  })
+
   it('pay each debit once, also across a new key, and never more than they hold', async () => {
     const first = await identify(served.net, 'user', 'dora', userKey('dora'))
     const next = await identify(served.net, 'user', 'dora', userKey('dora 2'), [keyText(first)])
@@ -92,6 +106,7 @@ describe('accounts', () => {
     await expect(debit(first, '71', 'wire 1')).rejects.toMatchObject({ code: 'insufficient_funds' })
     expect(await debit(first, '50', 'wire 1')).toEqual({ account: expect.objectContaining({ balance: '20' }) })
     await expect(debit(first, '5', 'wire 1')).rejects.toMatchObject({ code: 'conflict' })
+    await expect(debit(await served.party('user', 50n), '50', 'wire 1')).rejects.toMatchObject({ code: 'conflict' })
     await served.open(next)
     expect(await debit(next, '50', 'wire 1')).toMatchObject({
       account: { balance: '20' },
@@ -314,6 +329,8 @@ describe('redemption and transfers', () => {
     expect(await bring(transferTo(vendor, 1n, 'p6', {}, poor))).toMatchObject({ results: [{ state: 'no_account' }] })
     expect(await served.ask(served.auditor, 'GET', '/account')).toMatchObject({ balance: '2' })
     expect(await served.ask(vendor, 'GET', '/account')).toMatchObject({ balance: '8' })
+    const selfMade = transferTo(vendor, 1n, 'p5', { signer }, vendor)
+    await expect(bring(selfMade)).rejects.toMatchObject({ code: 'bad_signature' })
     await expect(pay(transferTo(vendor, 1n, 'p5', {}, rival))).rejects.toMatchObject({ code: 'bad_signature' })
     await expect(pay(transferTo(vendor, 1n, 'p5', { bank: 'bank-2' }))).rejects.toMatchObject({ code: 'bad_input' })
     const otherNetwork = transferTo(vendor, 1n, 'p5', { network: '00'.repeat(32) })

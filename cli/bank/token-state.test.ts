@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../node/testing/waiting.ts'
 import { signPayload } from '../../proto/token.ts'
 import type { Identity } from '../shared/identity.ts'
@@ -40,6 +40,27 @@ it('a bank tells a holder what it knows of the own tokens', async () => {
   expect(await ask(alice)).toEqual(['consumed', 'consumed', 'unknown'])
   await expect(ask(bob)).rejects.toMatchObject({ code: 'holder_mismatch' })
   await expect(ask(alice, ['bank-99-0'])).rejects.toMatchObject({ code: 'not_found' })
+})
+
+it('holders who share a publication hear only of their own part', async () => {
+  const [alice, bob] = [await served.party('user', 2n), await served.party('user')]
+  const { publication } = (await served.withdraw(alice, 2)).withdrawn
+  // whether orders meet in a publication depends on the disk's speed
+  const stored = BankStore.prototype.publication
+  const read = vi.spyOn(BankStore.prototype, 'publication').mockImplementation(function (this: BankStore, number) {
+    const issued = stored.call(this, number)!
+    const shares = [alice, bob].map(({ key }, start) => ({
+      ...issued.shares[0]!,
+      holder: key.publicKey,
+      start,
+      count: 1,
+    }))
+    return { ...issued, shares }
+  })
+  onTestFinished(() => read.mockRestore())
+  const ask = ({ key }: Identity) => served.bank.tokenStates(key.publicKey, [`bank-${publication}-1`])
+  expect(Object.values(await ask(bob))).toEqual(['unknown'])
+  await expect(ask(alice)).rejects.toMatchObject({ code: 'holder_mismatch' })
 })
 
 it('a return costs the bank one reading of each publication, however its tokens are grouped', async () => {

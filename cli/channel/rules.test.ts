@@ -268,6 +268,13 @@ describe('a client', () => {
     expect(answer(2, client.key)).toEqual([{ type: 'fault', reason: 'bad_close' }])
   })
 
+  it('signs no joint close that it has not asked for (CC5)', () => {
+    const pair = pairOf().pay(2)
+    const { channel, key } = pair.channel.vendor
+    const message = { type: 'closed', index: 1, signature: signClose(channel, 'joint', 1, key) } as const
+    expect(pair.tellClient({ type: 'received', message })).toEqual([])
+  })
+
   it('closes alone before expiry, and not after (CC8)', () => {
     const pair = pairOf().pay(2)
     expect(pair.tellClient({ type: 'pay', item: noItem, now: testExpiry - 9_000 })).toEqual([
@@ -400,6 +407,27 @@ describe('a vendor', () => {
     expect(verifyMisconduct(pair.channel.vendor.terms, { ...misconduct, second: misconduct.first })).toBe(false)
     expect(pair.claim()).toMatchObject({ form: 'vendor', index: 2 })
     expect(refusals(take(pair, made[3]!))).toEqual(['closed'])
+  })
+
+  it('serves only the last unit again, and once in a turn, however many payments are repeated (CV3)', () => {
+    const { pair, made } = payments(2)
+    take(pair, made[1]!, made[2]!)
+    expect(take(pair, made[1]!, made[2]!, made[2]!)).toEqual([{ type: 'serve', index: 2, item: noItem }])
+  })
+
+  it('goes on after another payment under a known index that the client has not signed (CV3)', () => {
+    const { pair, made } = payments(2)
+    const effects = take(pair, made[1]!, { ...made[1]!, item: 'ef'.repeat(32) }, made[2]!)
+    expect([refusals(effects), pair.vendor.phase, pair.vendor.served]).toEqual([['out_of_order'], 'open', 2])
+  })
+
+  it('answers a close again whose answer was lost (CV7)', () => {
+    const pair = pairOf().pay(2)
+    pair.isCut = true
+    const { message } = pair.tellClient({ type: 'close' }).find(effect => effect.type === 'send')!
+    pair.tellVendor(message as Extract<ClientMessage, { type: 'close' }>)
+    expect([pair.vendor.phase, pair.client.phase]).toEqual(['closed', 'closing'])
+    expect(pair.connect().client.phase).toBe('closed')
   })
 
   it('delivers nothing again to a client that it has caught, and keeps a claim that it has (CV3, CV4)', () => {

@@ -134,11 +134,11 @@ class World {
     this.client.connect(this.#clientHost, [this.#address])
   }
 
-  /** Sends messages on a new stream of the client, and waits until the vendor ends it. */
-  sendUntilCut(messages: readonly ClientMessage[]): Promise<void> {
+  /** Sends messages on a new stream of the client or another host, and waits until the vendor ends it. */
+  sendUntilCut(messages: readonly ClientMessage[], host = this.#clientHost): Promise<void> {
     return new Promise(resolve => {
       const session = openSession({
-        host: this.#clientHost,
+        host,
         peerId: this.#vendorHost.peerId,
         protocol: channelProtocol,
         multiaddrs: [this.#address],
@@ -212,6 +212,37 @@ describe('a channel over streams', () => {
     await world.sendUntilCut([hello, hello, hello])
     await world.vendor.stop()
     expect(world.served).toEqual([1, 2, 3, 1, 2, 3])
+  })
+
+  it('delivers nothing to another user who knows its first payment', async () => {
+    const world = await ready()
+    await world.pay(3)
+    const stranger = await startHost(sha256(Buffer.from('stranger')), [])
+    await stranger.start()
+    const start = world.vendorStore.payment(world.channel, 0)!
+    const hello: ClientMessage = { type: 'hello', channel: world.channel, start, made: 3, served: 0 }
+    await world.sendUntilCut([hello, hello], stranger)
+    await world.vendor.stop()
+    expect(world.served).toEqual([1, 2, 3])
+  })
+
+  it('has its claim pursued again by a vendor that crashed during the window', async () => {
+    const world = await ready()
+    await world.pay(2)
+    await world.client.stop()
+    world.state = 'closing'
+    await world.vendor.ledger(world.channel, { state: 'closing', index: 1 })
+    await world.crashVendor()
+    await world.startVendor()
+    expect(world.claims.vendor).toMatchObject([{ index: 2 }, { index: 2 }])
+  })
+
+  it('has its locks checked after each wait, although no batch gets full', async () => {
+    const world = await ready({ lockBatch: 8, lockWaitMs: 1 })
+    for (const count of [1, 2]) {
+      await world.pay(1)
+      await eventually(async () => expect((await world.vendor.progress(world.channel))!.checked).toBe(count))
+    }
   })
 
   it('ends a stream with a payment that reaches no channel', async () => {

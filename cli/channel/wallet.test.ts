@@ -171,6 +171,23 @@ class SilentService {
 }
 
 describe('a channel of a wallet', () => {
+  it('is not shown to another user', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    const { key } = await identify(pair.world.net, 'user', 'bob')
+    await expect(async () => pair.till.channels!.show(channel, key.publicKey)).rejects.toMatchObject({
+      code: 'not_found',
+    })
+  })
+
+  it('is refused by a till that would have too little time to contest a close', async () => {
+    const pair = await Pair.start({ channels: { ...channelTerms, windowMs: 2_000 } })
+    await expect(pair.open(100, { windowMs: 1_999 })).rejects.toMatchObject({
+      code: 'channel_terms',
+      fields: { field: 'windowMs' },
+    })
+  })
+
   it("does not fill the till's log by connecting", async () => {
     const pair = await Pair.start()
     await pair.open(100)

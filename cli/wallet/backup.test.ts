@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { PartyWorld } from '../testing/party-world.ts'
 import { backupText, readBackup } from './backup.ts'
+import { beginReturns } from './returns.ts'
 import type { Wallet } from './wallet.ts'
 
 async function openWallet(): Promise<Wallet> {
@@ -38,4 +39,12 @@ it('names no publication without the tokens that came from it meanwhile', async 
   const { store } = wallet.book
   vi.spyOn(store, 'groups').mockImplementationOnce(() => wallet.withdraw(3).then(() => store.groups()))
   expect(await backedUp(wallet)).toEqual([1, 3])
+})
+
+it('keeps a token in the return that was begun for it', async () => {
+  const wallet = await openWallet()
+  await wallet.withdraw(2)
+  await beginReturns(wallet.home, wallet.book, 1)
+  const { tokens } = readBackup(JSON.parse(await backupText(wallet)))
+  expect(tokens.map(({ state }) => state.kind).sort()).toEqual(['returning', 'unchecked'])
 })
