@@ -2,6 +2,7 @@
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Amount } from '../../proto/money.ts'
+import { isoTime } from '../../proto/time.ts'
 import { referenceBytesMax } from './account-store.ts'
 import { type AccountId, debitEvent, depositEvent } from './accounts.ts'
 import type { Context } from './context.ts'
@@ -36,14 +37,20 @@ export async function bookCash(
     })
   if (!accounts.account(key)) throw noAccountError(key)
   const known = accounts.entryOf(kind, '', reference)
+  // "wire 17 " would move the money of "wire 17" a second time
+  if (!known && reference !== reference.trim())
+    throw new MupibError('bad_input', 'the reference begins or ends with a space', { field: 'reference' })
   // the first attempt may have named a key that was replaced since
-  const first = known?.postings.find(({ account }) => account !== 'cash')?.account
-  const account = first !== undefined && accounts.heirOf(first) === key ? first : key
+  const first = known?.postings.find(({ account }) => account !== 'cash')
+  const account = first && accounts.heirOf(first.account) === key ? first.account : key
   const draft = context.draft()
   const { outcome } = draft.post(events[kind]({ reference, time: Date.now(), amount }, account))
   if (outcome === 'repeated') return known!.time
   if (outcome === 'conflict')
-    throw new MupibError('conflict', `"${reference}" is another ${kind}`, { field: 'reference' })
+    throw new MupibError('conflict', `"${reference}" is another ${kind}`, {
+      field: 'reference',
+      hint: `that one changed the balance of ${accounts.account(first!.account)!.name} by ${first!.amount} at ${isoTime(known!.time)}`,
+    })
   if (outcome === 'insufficient_funds')
     throw fundsError(draft.balanceOf(key), amount, 'tokens and channels do not count: mupib bank statement USER')
   if (kind === 'debit') await context.checkUnpledged(key, amount)

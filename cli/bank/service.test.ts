@@ -105,7 +105,9 @@ describe('accounts', () => {
     await served.bank.deposit(keyText(first), createAmount(70n), 'wire 1')
     await expect(debit(first, '71', 'wire 1')).rejects.toMatchObject({ code: 'insufficient_funds' })
     expect(await debit(first, '50', 'wire 1')).toEqual({ account: expect.objectContaining({ balance: '20' }) })
-    await expect(debit(first, '5', 'wire 1')).rejects.toMatchObject({ code: 'conflict' })
+    const hint = expect.stringContaining('of dora by -50')
+    await expect(debit(first, '5', 'wire 1')).rejects.toMatchObject({ code: 'conflict', hint })
+    await expect(debit(first, '5', 'wire 1 ')).rejects.toMatchObject({ code: 'bad_input' })
     await expect(debit(await served.party('user', 50n), '50', 'wire 1')).rejects.toMatchObject({ code: 'conflict' })
     await served.open(next)
     expect(await debit(next, '50', 'wire 1')).toMatchObject({
