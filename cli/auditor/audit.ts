@@ -3,7 +3,7 @@
 import { validatorKeys } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
-import { isGivenUp } from '../../proto/statements.ts'
+import { storeLost } from '../../proto/statements.ts'
 import type { Auditor } from './auditor.ts'
 import type { BlockOf, OpenRedemption } from './money-store.ts'
 import { bookedOf } from './store.ts'
@@ -38,6 +38,8 @@ export interface RedeemedRow {
 }
 
 export interface Audit {
+  /** One of the auditor's certificates was revoked, so a thief may have signed in its name. */
+  readonly wasRevoked: boolean
   readonly auditor: { readonly name: string }
   readonly checks: readonly Check[]
   readonly settlements: readonly SettledRow[]
@@ -69,7 +71,7 @@ export type AuditPosition =
   | { readonly of: 'dues' }
 
 /** Its checks cover only its own rows. */
-export interface AuditPage extends Partial<Pick<Audit, 'settlements' | 'redemptions'>> {
+export interface AuditPage extends Partial<Pick<Audit, 'settlements' | 'redemptions' | 'wasRevoked'>> {
   readonly checks: readonly Check[]
   /** Of a page of blocks: their number, and the number and worth of the settled payments in them. */
   readonly decided?: { readonly blocks: number; readonly payments: number; readonly worth: string }
@@ -98,6 +100,7 @@ export async function wholeAudit(name: string, pageAt: (at: AuditPosition) => Pr
   const decided = pages.flatMap(page => page.decided ?? [])
   return {
     auditor: { name },
+    wasRevoked: pages.some(({ wasRevoked }) => wasRevoked),
     checks: [...checks.values()],
     settlements,
     redemptions: pages.flatMap(page => page.redemptions ?? []),
@@ -197,10 +200,10 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
   const faults: string[] = []
   const rows: SettledRow[] = []
   for await (const { payload, vendor, vendorName, worth, transfer } of money.settlements(after)) {
-    const answer = store.payments.authorization(payload)?.statement.answer
-    // a recovery books what a thief of the key has had paid, also for payments that are declined
-    const isThiefs = answer !== undefined && isGivenUp(answer) && vendorName === ''
-    if (answer !== 'approved' && !isThiefs) faults.push(`payment ${payload} is not delivered`)
+    const { answer, reason } = store.payments.authorization(payload)?.statement ?? {}
+    // what a thief of the key had prepared is declined when its vendor asks
+    const isBait = reason === storeLost && vendorName === ''
+    if (answer !== 'approved' && !isBait) faults.push(`payment ${payload} is not delivered`)
     else if (vendorName !== '' && !store.payments.presented(payload)) faults.push(`payment ${payload} is not kept`)
     rows.push({
       payload,
@@ -239,5 +242,8 @@ async function auditDues(auditor: Auditor): Promise<AuditPage> {
     all.due += whole
     all.paid += paid
   }
-  return { checks: [checkOf('each vendor is paid the whole units of its due', all.due, all.paid, faults)] }
+  return {
+    checks: [checkOf('each vendor is paid the whole units of its due', all.due, all.paid, faults)],
+    wasRevoked: auditor.home.members.revokedCount('auditor', auditor.home.name) > 0,
+  }
 }

@@ -34,8 +34,13 @@ function compare(ours: ReadonlyMap<string, string>, theirs: ReadonlyMap<string, 
 function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
   const openTransfers = new Set(audit.settlements.filter(({ state }) => state === 'open').map(({ payload }) => payload))
   const paid = audit.settlements.filter(row => row.state === 'paid' && row.bank === bank)
+  // A thief's transfer of nothing is no difference while nobody is owed anything. Before a revocation it gives the theft away.
+  const settled = new Set(audit.settlements.map(({ payload }) => payload))
+  const counted = books.transfers.filter(
+    ({ payload, amount }) => !audit.wasRevoked || amount !== '0' || settled.has(payload),
+  )
   // a transfer that the bank has carried out, but whose reply has not arrived, still counts as in flight here
-  const transfers = books.transfers.filter(({ payload }) => !openTransfers.has(payload))
+  const transfers = counted.filter(({ payload }) => !openTransfers.has(payload))
   const ofBank = audit.redemptions.filter(row => row.bank === bank)
   const openRecords = new Set(ofBank.filter(({ state }) => state === 'open').map(({ record }) => record))
   const redeemed = ofBank.filter(({ state }) => state === 'redeemed')

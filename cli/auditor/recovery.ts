@@ -30,7 +30,7 @@ interface RecoveryParts extends RulingParts {
   readonly checks: CertificateChecks
 }
 
-/** What the bank has paid vendors for this auditor, by payment, unless the store has a settlement of that payment. */
+/** What the bank has paid vendors for this auditor, by payment, unless the store has that payment's final answer. */
 type Paid = ReadonlyMap<Digest, SignedStatement<Transfer>>
 
 const isDecided = (store: AuditorStore, payload: Digest): boolean =>
@@ -41,7 +41,7 @@ const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
 
 /** Takes up the own blocks and transfers that the store lacks. Throws if the auditor's bank does not answer. */
 export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
-  const { store, money, home } = context
+  const { store, home } = context
   const paid = await paidBefore(context, parts)
   const lost = await store.lostBlocks()
   // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
@@ -51,12 +51,8 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
   for (const block of [...openBlocksBefore(context, lost), ...lost])
     await context.write([await recoverBlock(context, client, parts, paid, block)])
   const elsewhere = [...paid.values()].filter(({ statement }) => !store.payments.authorization(statement.payload))
-  const declined = [...paid].filter(([payload]) => isDecided(store, payload) && !money.settlement(payload))
   await context.write([
     ...elsewhere.flatMap(transfer => takeUpTransfer(parts, transfer)),
-    ...declined.map(([payload, transfer]) =>
-      parts.settling.restore({ payload, worth: transfer.statement.amount, transfer, isPaid: true }),
-    ),
     ...(await forgetWaiting(context, parts, paid)),
     {
       operations: [
@@ -68,20 +64,20 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
   ])
   // payments that are signed from now on are taken
   await pause(Math.max(0, at - Date.now()))
-  context.log({ kind: 'recovered', blocks: lost.length, transfers: elsewhere.length + declined.length })
+  context.log({ kind: 'recovered', blocks: lost.length, transfers: elsewhere.length })
 }
 
 /**
  * Asks every bank, because the auditor may have had its account elsewhere before. Throws `unreachable` and the like if
  * its present one does not answer: it would not know whom it has paid.
  */
-async function paidBefore({ home, money, log }: Context, { checks }: RecoveryParts): Promise<Paid> {
+async function paidBefore({ home, store, log }: Context, { checks }: RecoveryParts): Promise<Paid> {
   const paid = home.members.all('bank').map(async ({ name }) => {
     try {
       const unknown: SignedStatement<Transfer>[] = []
       // an old copy knows most of them, and millions would not fit into memory
       for await (const transfer of paidTransfers({ identity: identityOf(home), checks }, home, name))
-        if (!money.settlement(transfer.statement.payload)) unknown.push(transfer)
+        if (!isDecided(store, transfer.statement.payload)) unknown.push(transfer)
       return unknown
     } catch (error) {
       const { code, message } = toMupibError(error)
@@ -228,18 +224,16 @@ function ruleOn(
   // only its transfer had shown it; without the block's number, it would go into another when its till brings it
   if (before?.answer === 'approved' && before.block === 0 && settling.isUnclaimed(payload))
     return [authorizations.rule(payload, { ...answer, answer: 'approved', reason: '' })]
-  const isOpen = !before || before.answer === 'pending'
-  const ruling = isOpen ? [authorizations.rule(payload, answer)] : []
+  if (before && before.answer !== 'pending') return []
+  const ruling = authorizations.rule(payload, answer)
+  if (answer.answer !== 'approved' || money.settlement(payload)) return [ruling]
   const transfer = paid.get(payload)
-  // what a thief has had paid belongs in the books, whatever the answer
-  const isDue = transfer !== undefined || (isOpen && answer.answer === 'approved')
-  if (!isDue || money.settlement(payload)) return ruling
   const payment = transfer ? undefined : known.find(({ digest }) => digest === payload)
   const worth = tokens.reduce((sum, { bank }) => sum + (home.members.bankOf(bank)?.tokenValue ?? 0n), 0n)
-  if (payment) return [...ruling, settling.settle(payment)]
+  if (payment) return [ruling, settling.settle(payment)]
   // the key may turn out to be stolen before the vendor asks for what these tokens have not brought
   const shownUnder = !transfer && tokens.some(({ use }) => use !== 'consumed') ? signer : undefined
-  return [...ruling, settling.restore({ payload, worth, transfer, isPaid: true, shownUnder })]
+  return [ruling, settling.restore({ payload, worth, transfer, isPaid: true, shownUnder })]
 }
 
 /**

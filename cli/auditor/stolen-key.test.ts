@@ -164,33 +164,22 @@ it('reconciles after it has taken back such an approval, and is not stopped by w
 })
 
 it.for([
-  ['before the theft', 0n],
-  ['before the theft', 5n],
-  ['before the theft, and which is in the thief’s block', 0n],
-  ['by the verdict on the thief’s block', 0n],
-] as const)('books a thief’s transfer for a payment that was declined %s (%s)', async ([when, amount]) => {
+  ['passes over a thief’s transfer of nothing', { amount: 0n, revokes: true, faults: 0 }],
+  ['shows it while no key is revoked', { amount: 0n, revokes: false, faults: 1 }],
+  ['shows a thief’s transfer of money', { amount: 5n, revokes: true, faults: 1 }],
+] as const)('for a declined payment, reconciling %s', async ([, { amount, revokes, faults }]) => {
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0 }, store)
   const user = await world.user(2)
-  const isPending = when.startsWith('by the verdict')
-  const payment = isPending
-    ? world.pay(user, user.tokens.map(altered))
-    : (await world.buy(robbed, user, user.tokens, { details: { deadline: 1 } })).payment
+  const { payment } = await world.buy(robbed, user, user.tokens, { details: { deadline: 1 } })
   await robbed.close()
-  if (when.endsWith('block')) decideBlock(world.net.ledger, user.identity.key, [payment], isPending)
   await transferAsThief(world, robbed.home, world.digest(payment), amount)
 
-  const home = await rekey(world, robbed.home)
-  await (await world.auditorAt(home, store, true)).close()
-  // a second recovery finds the same transfer
-  const auditor = await world.auditorAt(home, store, true)
+  const auditor = await world.auditorAt(await rekey(world, robbed.home, revokes), store, true)
   world.onClose(() => auditor.close())
-  await auditor.flush()
-  const { checks } = await reconcile({ dir: home.dir } as Output, () => auditBooks(auditor))
-  expect(checks.filter(({ holds }) => !holds)).toEqual([])
-  expect(await booksJson(auditor)).toMatchObject({ vendors: [{ paid: amount }] })
-  expect(await answersTo(world, auditor, user, [payment])).toEqual([expect.stringMatching(/^declined/)])
+  const { checks, unchecked } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor))
+  expect([checks.filter(({ holds }) => !holds).length, unchecked]).toEqual([faults, []])
 })
 
 it.for(['outside any block', 'in the thief’s block'])(
