@@ -38,8 +38,10 @@ export async function bookCash(
   if (!accounts.account(key)) throw noAccountError(key)
   const known = accounts.entryOf(kind, '', reference)
   // "wire 17 " would move the money of "wire 17" a second time
-  if (!known && reference !== reference.trim())
-    throw new MupibError('bad_input', 'the reference begins or ends with a space', { field: 'reference' })
+  if (!known && /^ | $|\p{Cf}|[^\S ]/u.test(reference))
+    throw new MupibError('bad_input', 'the reference has a space at its edge, or a character that cannot be seen', {
+      field: 'reference',
+    })
   // the first attempt may have named a key that was replaced since
   const first = known?.postings.find(({ account }) => account !== 'cash')
   const account = first && accounts.heirOf(first.account) === key ? first.account : key

@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { encodeTerms } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -34,9 +35,9 @@ beforeAll(async () => {
 afterAll(() => world.close())
 
 /** Signs a request. Whoever has the result can send it, and gets the code of the error or `booked`. */
-function recorded(by: Identity, path: string, content: object): () => Promise<string> {
+function recorded(by: Identity, path: string, content: object, at = time++): () => Promise<string> {
   const request = { method: 'POST', path, body: Buffer.from(JSON.stringify(content)) }
-  const signed = signRequest(by, { role: 'bank', name: 'bank' }, request, { time: time++ })
+  const signed = signRequest(by, { role: 'bank', name: 'bank' }, request, { time: at })
   const headers = { ...signed.headers, 'content-type': 'application/json' }
   return async () => {
     const reply = await fetch(world.urlOf('bank') + path, { ...request, headers })
@@ -49,7 +50,7 @@ async function fund(user: Identity): Promise<void> {
   await world.bank.deposit(keyText(user), createAmount(10n), user.certificate.name)
 }
 
-const withdrawal = (user: Identity) => recorded(user, '/withdrawals', { order: order(1), count: 4 })
+const withdrawal = (user: Identity, number = 1) => recorded(user, '/withdrawals', { order: order(number), count: 4 })
 const byOperator = (path: string, content: object) => recorded(identityOf(world.bank.home), path, content)
 const cash = (user: Identity) => ({ account: keyText(user), amount: '4', reference: 'wire' })
 
@@ -80,7 +81,7 @@ it.each([
 
 it('keeps the newer time if an older request is refused last', async () => {
   const user = await identify(world.net, 'user', 'slow')
-  const [oldest, heldBack, newest] = [withdrawal(user), withdrawal(user), withdrawal(user)]
+  const [oldest, heldBack, newest] = [withdrawal(user), withdrawal(user, 2), withdrawal(user, 2)]
   vi.spyOn(world.bank, 'issueFinal').mockImplementationOnce(async () => {
     await newest()
     throw new MupibError('no_account', 'none')
@@ -94,4 +95,28 @@ it('holds nothing against a caller after a failure of its own, or after the refu
   const send = withdrawal(user)
   vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new MupibError('timeout', 'the ledger is silent'))
   expect([await send(), await withdrawal(other)(), await send()]).toEqual(['timeout', 'no_account', 'booked'])
+})
+
+it('books no earlier attempt that arrives with the money, while the later one is being refused', async () => {
+  const user = await identify(world.net, 'user', 'raced')
+  const [heldBack, refused] = [withdrawal(user), withdrawal(user)]
+  const guard = vi.spyOn(world.bank.refusals, 'guard')
+  let delivered: Promise<string> | undefined
+  vi.spyOn(world.bank, 'issueFinal').mockImplementationOnce(async () => {
+    await fund(user)
+    delivered = heldBack()
+    await until(() => guard.mock.calls.length === 2)
+    throw new MupibError('no_account', 'none')
+  })
+  expect([await refused(), await delivered]).toEqual(['no_account', 'rate_limited'])
+})
+
+it('locks nobody out for a refusal while its own clock was a day ahead', async () => {
+  const user = await identify(world.net, 'user', 'early')
+  const [heldBack, send] = [withdrawal(user), withdrawal(user)]
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 86_400_000 })
+  onTestFinished(() => void vi.useRealTimers())
+  expect(await recorded(user, '/withdrawals', { order: order(1), count: 4 }, Date.now())()).toBe('no_account')
+  vi.useRealTimers()
+  expect([await send(), await heldBack()]).toEqual(['no_account', 'rate_limited'])
 })

@@ -3,10 +3,11 @@
 import type { FastifyRequest } from 'fastify'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { TurnOfEach } from '../../node/turn.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
 import { numberAt, putNumber } from '../shared/rows.ts'
-import { requestError } from '../shared/server.ts'
+import { callerOf, requestError } from '../shared/server.ts'
+import { clockSkewMsMax } from '../shared/signed-http.ts'
 import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 
 type Write = (operations: readonly WriteOp[]) => Promise<void>
@@ -15,7 +16,9 @@ type Write = (operations: readonly WriteOp[]) => Promise<void>
 export class Refusals {
   readonly #database: Database
   readonly #write: Write
-  readonly #writing = new TurnOfEach<Digest>()
+  readonly #writing = new TurnOfEach<string>()
+  /** Attempts at one booking take turns, or an earlier one could pass while a later one is being refused. */
+  readonly #attempts = new TurnOfEach<string>()
 
   /** `write` has to sync. */
   constructor(database: Database, write: Write) {
@@ -27,10 +30,19 @@ export class Refusals {
    * Books what a signed request asks for. Throws what `book` throws, a refusal only once it is on disk, and
    * `rate_limited` if the request is no newer than a refused one. An honest caller then signs again.
    */
-  async guard<T>({ signed }: FastifyRequest, book: () => Promise<T>): Promise<T> {
-    const { caller, time } = signed!.facts
+  guard<T>(request: FastifyRequest, book: () => Promise<T>): Promise<T> {
+    const caller = toHex(callerOf(request).facts.publicKey)
+    const { time, bodyHash } = request.signed!.facts
+    return this.#attempts.run(caller + bodyHash, () => this.#attempt(caller, time, book))
+  }
+
+  async #attempt<T>(caller: string, time: number, book: () => Promise<T>): Promise<T> {
     const key = actorKey(actorPrefixes.refusedUpTo, caller)
-    const behindMs = (): number => (numberAt(this.#database, key) ?? 0) + 1 - time
+    const behindMs = (): number => {
+      const refused = numberAt(this.#database, key) ?? 0
+      // the bank's own clock was wrong then, and its operator must not be locked out until that time
+      return refused > Date.now() + 2 * clockSkewMsMax ? 0 : refused + 1 - time
+    }
     const retryAfterMs = behindMs()
     if (retryAfterMs > 0)
       throw new MupibError('rate_limited', 'this request is no newer than one that the bank has refused', {

@@ -107,7 +107,8 @@ describe('accounts', () => {
     expect(await debit(first, '50', 'wire 1')).toEqual({ account: expect.objectContaining({ balance: '20' }) })
     const hint = expect.stringContaining('of dora by -50')
     await expect(debit(first, '5', 'wire 1')).rejects.toMatchObject({ code: 'conflict', hint })
-    await expect(debit(first, '5', 'wire 1 ')).rejects.toMatchObject({ code: 'bad_input' })
+    for (const alike of ['wire 1 ', ' wire 1', 'wire\u00a01', 'wire 1\u200b'])
+      await expect(debit(first, '5', alike)).rejects.toMatchObject({ code: 'bad_input' })
     await expect(debit(await served.party('user', 50n), '50', 'wire 1')).rejects.toMatchObject({ code: 'conflict' })
     await served.open(next)
     expect(await debit(next, '50', 'wire 1')).toMatchObject({
@@ -166,12 +167,12 @@ describe('withdrawals', () => {
     const [issue, scan] = [vi.spyOn(served.bank, 'issue'), vi.spyOn(Admission.prototype, 'scan')]
     onTestFinished(() => void vi.restoreAllMocks())
     served.net.ledger.isHolding = true
-    const repeats = [1, 2, 3].map(() => served.withdraw(user, 6))
+    const orders = [1, 2, 3].map(number => served.withdraw(user, 3, number))
     await eventually(() => expect(issue).toHaveResolvedTimes(3), 20_000)
     // a scan must not wait for the ledger
     expect(scan).not.toHaveBeenCalled()
     served.net.ledger.release()
-    await Promise.all(repeats)
+    await Promise.all(orders)
     expect(scan).toHaveBeenCalledTimes(3)
   })
 

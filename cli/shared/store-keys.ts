@@ -39,7 +39,7 @@ export const actorPrefixes = {
   channelUnbacked: 0x3e, // channel digest (32) → nothing; a channel of a lost store for whose escrow the books lack the client's money
   unbackedByParty: 0x91, // public key (32), channel digest (32) → nothing; the same, for its client and for its vendor
   ledgerSpent: 0x92, // nothing → how much of a day's budget on the ledger the customers of a bank or an auditor had used, and when
-  refusedUpTo: 0x93, // fingerprint of a certificate (32) → when its holder signed the newest booking that the bank refused
+  refusedUpTo: 0x93, // public key (32) → when it signed the newest booking that the bank refused
   channelsRecovered: 0x3f, // nothing → nothing; the store was an old copy once, and takes over channels of the lost one
 
   user: 0x20, // user (32) → the auditor's state for a user: terms, last own block
