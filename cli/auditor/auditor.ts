@@ -1,13 +1,13 @@
 // The auditor: accepts payments, puts them into blocks of W tokens, acts on the verdicts, and moves the money. Every
 // decision is on disk before anybody hears of it, and after a crash the ledger is asked first.
 
-import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { connectMember } from '../shared/connect-member.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
@@ -108,8 +108,7 @@ export class Auditor {
     let client: LedgerClient | undefined
     let auditor: Auditor | undefined
     try {
-      const { genesis, seed, peersFile, fingerprint } = home
-      client = await connectLedger({ genesis, seed, peersFile, fingerprint, log })
+      client = await connectMember(home, log)
       await (reachMs === undefined ? client.ready() : reachLedger(client, reachMs))
       auditor = new Auditor(await openParts(context, client, opened, recover))
       await auditor.#resume(recover)

@@ -3,7 +3,6 @@
 // and is found again after a crash.
 
 import { randomBytes } from 'node:crypto'
-import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { abandon, shutDown } from '../../node/shut-down.ts'
@@ -18,6 +17,7 @@ import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import type { TokenVerdict } from '../../proto/verdict.ts'
 import type { ChannelBook, ChannelShown } from '../channel/escrow/book.ts'
+import { connectMember } from '../shared/connect-member.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
 import { type DecisionBooks, OwnRecords } from '../shared/own-records.ts'
@@ -186,8 +186,7 @@ export class Bank {
     let follower: MemberFollower | undefined
     let bank: Bank | undefined
     try {
-      const { genesis, seed, peersFile, fingerprint } = home
-      client = await connectLedger({ genesis, seed, peersFile, fingerprint, log })
+      client = await connectMember(home, log)
       if (options.reachMs !== undefined) await reachLedger(client, options.reachMs)
       follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences(bankSequences)

@@ -39,6 +39,8 @@ export interface ConnectOptions {
   readonly peersFile: string
   /** Fingerprint of the client's certificate, for its sequences; looked up in genesis if omitted. */
   readonly fingerprint?: Digest
+  /** Returns whether another certificate is the client's too. Its sequences go on across renewals and new keys. */
+  readonly isOwn?: (fingerprint: Digest) => boolean
   readonly log?: (event: ClientEvent) => void
 }
 
@@ -55,6 +57,7 @@ class Client implements LedgerClient, RequestContext {
   readonly #keys: readonly Uint8Array[]
   readonly #check: SignatureCheck = createSignatureCheck()
   readonly fingerprint: Digest | undefined
+  readonly #isOwn: (fingerprint: Digest) => boolean
   readonly #key: SigningKey
   readonly #host: Host
   readonly #log: (event: ClientEvent) => void
@@ -84,6 +87,7 @@ class Client implements LedgerClient, RequestContext {
     this.faults = faultsTolerated(this.validators)
     this.quorum = quorumOf(this.validators)
     this.fingerprint = options.fingerprint ?? fingerprintOf(genesis, host.peerId)
+    this.#isOwn = signer => signer === this.fingerprint || options.isOwn?.(signer) === true
     this.#book = openAddressBook(
       peersFile,
       book => {
@@ -260,7 +264,7 @@ class Client implements LedgerClient, RequestContext {
       const verdict = (await this.lookUp(head.digest))?.verdict
       if (!verdict || verdict.refusal !== undefined || verdict.number !== head.number) continue
       const isUsers = user === undefined || (verdict.user !== undefined && bytesEqual(verdict.user.key, user))
-      if (verdict.kind === kind && verdict.signer === signer && isUsers) return head
+      if (verdict.kind === kind && this.#isOwn(verdict.signer) && isUsers) return head
     }
     return confirmed
   }
