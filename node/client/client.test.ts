@@ -488,6 +488,25 @@ describe('recordBytes', () => {
   })
 })
 
+it.each(['inFlightRecords', 'inFlightBytes'] as const)(
+  'holds records back beyond %s, until an answer makes room',
+  async limit => {
+    const { net, client } = await setUp()
+    const usual = { ...clientSettings }
+    Object.assign(clientSettings, { [limit]: 1 })
+    onTestFinished(() => void Object.assign(clientSettings, usual))
+    const first = publication(net)
+    const second = publication(net, 2, first.digest)
+    net.ledger.isHolding = true
+    const answers = Promise.all([first, second].map(record => client.submit(record)))
+    await until(() => net.ledger.isHeld(first.digest))
+    await client.height()
+    expect(net.ledger.isHeld(second.digest)).toBe(false)
+    net.ledger.release()
+    expect(await answers).toMatchObject([{ digest: first.digest }, { digest: second.digest }])
+  },
+)
+
 describe('sequenceHead', () => {
   it('is what f+1 validators report, whatever one of them says', async () => {
     const { net, client } = await setUp()
@@ -519,6 +538,18 @@ describe('sequenceHead', () => {
     // and of the number that is claimed
     net.validators[2]!.script = (frame, reply) => {
       if (frame.type === 'querySequence') reply({ type: 'sequenceHead', number: 2, digest: record.digest })
+      return frame.type === 'querySequence'
+    }
+    expect((await client.sequenceHead('publication')).number).toBe(0)
+  })
+
+  it('is no record that the ledger has refused, although that has a proof', async () => {
+    const { net, client } = await setUp()
+    const { digest, verdict } = await client.submit(publication(net, 1, 'ab'.repeat(32)))
+    expect(verdict.refusal).toBe('previous_mismatch')
+    await net.validators[3]!.stop()
+    net.validators[2]!.script = (frame, reply) => {
+      if (frame.type === 'querySequence') reply({ type: 'sequenceHead', number: 1, digest })
       return frame.type === 'querySequence'
     }
     expect((await client.sequenceHead('publication')).number).toBe(0)
@@ -559,6 +590,7 @@ describe('sequenceHead', () => {
     expect(highestConfirmed([head(1), head(1), head(2), head(2)], 2)).toEqual(head(2))
     expect(highestConfirmed([head(1), head(1), head(2), head(3)], 2)).toEqual(head(1))
     expect(highestConfirmed([head(1), head(2), head(3)], 2)).toBeUndefined()
+    expect(highestConfirmed([{ number: 1, digest: 'a lie' }, head(1), head(1)], 2)).toEqual(head(1))
   })
 })
 

@@ -16,3 +16,13 @@ it('reads no more records for a block than a block may hold', async () => {
   expect(executor.execute(createBlock(header, digests))).toMatchObject({ type: 'unexecutable' })
   expect(read.mock.calls.length).toBeLessThanOrEqual(1 + limits.proposalBytes / records[0]!.bytes.length)
 })
+
+it('follows no final block that has another outcome here', async () => {
+  const genesis = await testGenesis()
+  const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+  const records = [ahead.publication(1)]
+  const block = await ahead.extend(records)
+  expect(() => behind.executor.follow(block, records, block.digest)).toThrow(
+    expect.objectContaining({ code: 'outcome_differs' }),
+  )
+})

@@ -46,13 +46,10 @@ async function start(
   return replica
 }
 
-/**
- * Brings v0 to where it has signed the last vote of a finalization, and holds back the write of that vote. The block has
- * one record, which only its proposal has brought.
- */
-async function whileWriting() {
+/** Has v0 vote for a block with one record, which only its proposal has brought. */
+async function afterVoting() {
   const ledger = await TestLedger.open(await testGenesis())
-  const { network, tip, database } = ledger.home
+  const { network, tip } = ledger.home
   const sent: Message[] = []
   const replica = await start(ledger, sent)
   const record = ledger.publication(1)
@@ -67,7 +64,13 @@ async function whileWriting() {
   replica.admission.takeProposed(record.bytes)
   const ownVote = () => sent.find(message => message.type === 'vote')?.vote
   await until(() => ownVote() !== undefined)
+  return { ledger, replica, record, vote: ownVote()! }
+}
 
+/** Goes on to where it has signed the last vote of the finalization, and holds back the write of that vote. */
+async function whileWriting() {
+  const { ledger, replica, record, vote } = await afterVoting()
+  const { network, database } = ledger.home
   const disk = { resolve: ignore, reject: (_: Error) => {} }
   const written = new Promise<void>((resolve, reject) => Object.assign(disk, { resolve, reject }))
   const write = vi.spyOn(database, 'write')
@@ -76,11 +79,19 @@ async function whileWriting() {
     for (const signer of [1, 3])
       replica.receive(signer, {
         type: 'vote',
-        vote: signVote(network, { ...ownVote()!, kind }, signer, keyOf(`validator-${signer}`)),
+        vote: signVote(network, { ...vote, kind }, signer, keyOf(`validator-${signer}`)),
       })
   await until(() => write.mock.calls.length > 0)
   return { ledger, replica, record, disk, answer: replica.answer(3, { type: 'certificates', view: 1 }) }
 }
+
+it('keeps across a restart the record of a block that it has voted for', async () => {
+  const { ledger, replica, record } = await afterVoting()
+  await replica.stop()
+  const again = await start(await ledger.restart())
+  await again.admission.forgetLost()
+  expect(again.executor.isStored(record.digest)).toBe(true)
+})
 
 it('serves a certificate with its own vote once that vote is on disk', async () => {
   const { disk, answer } = await whileWriting()
