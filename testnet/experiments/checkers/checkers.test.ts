@@ -280,6 +280,8 @@ const ofParty =
   (event: Of<'account'>): boolean =>
     event.party === party
 
+const withoutWhatWentBack = change('escrow', ofChannel(oldChannel), ({ paid }) => ({ escrowed: paid, returned: '0' }))
+
 /** What spoils the channels, by the rules that it breaks. */
 const unfair: readonly (readonly [readonly InvariantId[], string, Spoil])[] = [
   [
@@ -287,6 +289,7 @@ const unfair: readonly (readonly [readonly InvariantId[], string, Spoil])[] = [
     'escrow for other payments',
     change('escrow', ofChannel(jointChannel), () => ({ escrowed: '95', paid: '95' })),
   ],
+  [['I6'], 'an escrow of no more than was paid', withoutWhatWentBack],
   [['I6'], 'an escrow that leaked', change('escrow', ofChannel(oldChannel), () => ({ returned: '45' }))],
   [
     ['I6'],
@@ -336,6 +339,13 @@ const harmless: readonly (readonly [string, Spoil])[] = [
   [
     'a unit that an honest till delivered and was not paid for',
     change('service', ofChannel(oldChannel), () => ({ delivered: 11 })),
+  ],
+  [
+    'an escrow of no more than was paid, at a bank that has recovered',
+    history =>
+      add(5_000, { ...find('fault', () => true), fault: 9, action: 'oldSnapshot', nodes: ['bank'] })(
+        withoutWhatWentBack(history),
+      ),
   ],
   ['whatever a dishonest client lost', change('service', ofChannel(oldChannel), () => ({ arrived: 0 }))],
   [
