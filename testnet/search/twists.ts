@@ -26,7 +26,7 @@ function twistsOf(seed: number): typeof twists {
   return [...own, ...others].slice(0, 2).toSorted((a, b) => twists.indexOf(a) - twists.indexOf(b))
 }
 
-const isSlowRun = ({ load }: Manifest): boolean => load.deadline > 8_000
+export const isSlowRun = ({ load }: Manifest): boolean => load.deadline > 8_000
 
 /** When a fault happens that is over at once. */
 export const once = { lasts: undefined, every: undefined }
@@ -95,7 +95,7 @@ function withLosses(random: Random, manifest: Manifest): Manifest {
   return withTimeToRecover({ ...manifest, phases: { ...phases, warmUp }, faults: [...others, ...losses] })
 }
 
-const isLossOf = (party: string, fault: Fault): boolean =>
+export const isLossOf = (party: string, fault: Fault): boolean =>
   (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
 
 /** A thief uses a member's key until it is replaced. */
