@@ -42,7 +42,7 @@ interface Flushed {
 /** Books as their keepers tell them while they still run. */
 export interface BooksSeen {
   readonly issued: readonly BankRow[]
-  /** Orders that the bank has filled, of those users who still wait for one. */
+  /** Orders that are open for their users, although the bank has filled them. */
   readonly filled: ReadonlySet<string>
   /** Serials of the tokens that users spent through an auditor that was removed, maybe before it had sent them. */
   readonly abandoned: readonly string[]
@@ -66,15 +66,26 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
   return flushed.every(isThrough => isThrough)
 }
 
-async function filledOrders({ banks }: Market, users: readonly Shopper[]): Promise<Set<string>> {
-  const waiting = users.filter(({ openOrders }) => openOrders.length > 0)
-  const statements = await Promise.all(
-    waiting.flatMap(({ key }) => [...banks.values()].map(bank => statementAt(bank, key))),
-  )
-  const rows = statements.flatMap(statement => statement.rows)
-  const isRefunded = (order: string): boolean =>
-    rows.some(row => row.kind === 'refund' && row.reference.endsWith(order))
-  return new Set(rows.flatMap(({ kind, reference }) => (kind === 'issue' && !isRefunded(reference) ? reference : [])))
+/** Returns the open orders that a bank has filled, unless it has booked their tokens as expired. */
+async function filledOrders(
+  { banks }: Market,
+  users: readonly Shopper[],
+  issued: readonly BankRow[],
+): Promise<Set<string>> {
+  const filled = new Set<string>()
+  for (const { key: holder, openOrders } of users.filter(({ openOrders }) => openOrders.length > 0))
+    for (const [name, bank] of banks) {
+      const { rows } = await statementAt(bank, holder)
+      const expired = issued.filter(row => row.bank === name && row.expired > 0).map(row => row.publication)
+      for (const { order, count } of openOrders) {
+        const has = (kind: string): boolean => rows.some(row => row.kind === kind && row.reference.endsWith(order))
+        if (!has('issue') || has('refund')) continue
+        // only the answer to a repeat names the publication
+        const repeat = () => bank<Pick<BankRow, 'publication'>>('POST', '/issue?publish=0', { holder, order, count })
+        if (expired.length === 0 || !expired.includes((await repeat()).publication)) filled.add(order)
+      }
+    }
+  return filled
 }
 
 async function abandonedTokens({ auditors }: Market, users: readonly WalletShopper[]): Promise<string[]> {
@@ -150,7 +161,10 @@ export async function readBooks(
       }
     }),
   )
-  const [filled, abandoned] = await Promise.all([filledOrders(network, shoppers), abandonedTokens(network, honest)])
+  const [filled, abandoned] = await Promise.all([
+    filledOrders(network, shoppers, issued),
+    abandonedTokens(network, honest),
+  ])
   return { issued, filled, abandoned, accounts, insurance }
 }
 
