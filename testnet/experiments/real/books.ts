@@ -8,7 +8,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { type Market, type Operator, statementAt } from '../../load/market.ts'
 import type { PurchaseLoad } from '../../load/purchase-load.ts'
 import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
-import type { WalletShopper } from '../../load/wallet-shopper.ts'
+import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { actorNamed } from '../../network/folders.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
@@ -229,9 +229,12 @@ export function countMoney(
   }
   const held = holders.map(holder => holder.held(gone))
   const unsent = abandoned.filter(serial => !gone.isConsumed(serial) && !gone.isExpired(serial))
-  const unfetched = holders
-    .flatMap(({ openOrders }) => openOrders)
-    .reduce((total, { order, count }) => total + (filled.has(order) ? count : 0), 0)
+  const unfetchedBy = (some: readonly Shopper[]): number =>
+    some
+      .flatMap(({ openOrders }) => openOrders)
+      .reduce((total, { order, count }) => total + (filled.has(order) ? count : 0), 0)
+  // a wallet has to finish its orders, whereas a cheat gives up on a bank that is away for long
+  const awaited = unfetchedBy(holders.filter(holder => holder instanceof WalletShopper))
   const redeemed = sum(row => row.redeemed)
   // of what was spent, the bank has kept what nobody redeemed in time
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
@@ -246,8 +249,8 @@ export function countMoney(
   ] as const
   return {
     issued: sum(row => row.issued),
-    held: held.reduce((total, { free }) => total + free, 0),
-    queued: held.reduce((total, { pledged }) => total + pledged, unsent.length + unfetched),
+    held: held.reduce((total, { free }) => total + free, unfetchedBy(holders) - awaited),
+    queued: held.reduce((total, { pledged }) => total + pledged, unsent.length + awaited),
     consumedUnredeemed: due - paid,
     redeemed,
     takenBack: sum(row => row.returned),
