@@ -17,6 +17,7 @@ import type { BenchRow } from './row.ts'
 /** One vendor per measurement. `ahead`: units paid before they are served. */
 const tills = [
   { name: 'careful', ahead: 1, lockBatch: 1, way: 'locks checked before serving, 1 unit ahead' },
+  { name: 'modest', ahead: 4, lockBatch: 1, way: 'locks checked before serving, up to 4 units ahead' },
   { name: 'pipelined', ahead: 64, lockBatch: 1, way: 'locks checked before serving, up to 64 units ahead' },
   { name: 'quick', ahead: 64, lockBatch: 64, way: 'locks checked by 64, up to 64 units ahead' },
 ] as const
@@ -30,7 +31,7 @@ async function restartWith(till: Actor, lockBatch: number): Promise<number> {
   return (await restartActor(till)).run.pid
 }
 
-/** Returns payments per second and the CPU time of both sides, measuring each way to pay for a third of the time. */
+/** Returns payments per second and the CPU time of both sides, measuring each way to pay for an equal part of the time. */
 export function benchChannel(seconds: number, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
   return inScratch('bench', async folder => {
     const vendors = tills.map(({ name }) => name)
