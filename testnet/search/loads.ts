@@ -3,7 +3,7 @@
 import { Random } from '../../consensus/random.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Fault, Manifest } from '../experiments/manifest.ts'
-import { isLossOf, isSlowRun } from './twists.ts'
+import { isLossOfBank, isSlowRun } from './twists.ts'
 
 /** From this seed on, a schedule has one of the loads below. */
 const otherLoadsFrom = 3_000_000
@@ -37,7 +37,7 @@ function crowded(random: Random, manifest: Manifest): Manifest {
 function poor(random: Random, manifest: Manifest): Manifest {
   const { load, faults } = manifest
   // its operator would have to book the debits and deposits again
-  if (faults.some(fault => isLossOf('bank', fault) || isLossOf('bank-2', fault))) return manifest
+  if (faults.some(isLossOfBank)) return manifest
   const every = random.pick([300, 800])
   const emptying: Fault = { at: random.below(300), lasts: every / 2, every, action: 'emptyAccounts' }
   return { ...manifest, load: { ...load, stock: 100 }, faults: [...faults, emptying] }

@@ -95,8 +95,10 @@ function withLosses(random: Random, manifest: Manifest): Manifest {
   return withTimeToRecover({ ...manifest, phases: { ...phases, warmUp }, faults: [...others, ...losses] })
 }
 
-export const isLossOf = (party: string, fault: Fault): boolean =>
+const isLossOf = (party: string, fault: Fault): boolean =>
   (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
+
+export const isLossOfBank = (fault: Fault): boolean => isLossOf('bank', fault) || isLossOf('bank-2', fault)
 
 /** A thief uses a member's key until it is replaced. */
 function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor', mayBait: boolean): Manifest {
@@ -114,7 +116,7 @@ function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor
   // the auditor stops at the first block of a thief, and would take few claims
   const isQuiet = accomplice && random.chance(0.6)
   // a bank that loses the thief's transfers makes ordinary double spending of it
-  const bait = mayBait && !others.some(fault => isLossOf('bank', fault) || isLossOf('bank-2', fault))
+  const bait = mayBait && !others.some(isLossOfBank)
   const theft: Fault = { ...when, action: 'stealKey', member, tricks: isQuiet ? [] : tricks, accomplice, bait }
   return withTimeToRecover({ ...manifest, faults: [...others, theft] })
 }
