@@ -79,6 +79,18 @@ it.each([
   expect(await next()).toBe('booked')
 })
 
+it.each(['debit', 'deposit'])('books no %s that was signed before a start, unless that lies far ahead', async kind => {
+  const user = await identify(world.net, 'user', `early-${kind}`)
+  await fund(user)
+  const sign = () => byOperator(`/${kind}s`, { ...cash(user), reference: 'another wire' })
+  const heldBack = sign()
+  const start = vi.spyOn(world.bank, 'startedAt', 'get').mockReturnValue(time)
+  onTestFinished(() => start.mockRestore())
+  expect([await heldBack(), await sign()()]).toEqual(['rate_limited', 'booked'])
+  start.mockReturnValue(time + 86_400_000)
+  expect(await sign()()).toBe('booked')
+})
+
 it('keeps the newer time if an older request is refused last', async () => {
   const user = await identify(world.net, 'user', 'slow')
   const [oldest, heldBack, newest] = [withdrawal(user), withdrawal(user, 2), withdrawal(user, 2)]

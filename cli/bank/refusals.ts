@@ -12,6 +12,9 @@ import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 
 type Write = (operations: readonly WriteOp[]) => Promise<void>
 
+/** Returns whether the bank noted a time while its own clock was far ahead. Nobody must be locked out until then. */
+const wasClockWrong = (noted: number): boolean => noted > Date.now() + 2 * clockSkewMsMax
+
 /** Keeps one time for each caller, by that caller's own clock: when it signed the newest request that was refused. */
 export class Refusals {
   readonly #database: Database
@@ -40,8 +43,7 @@ export class Refusals {
     const key = actorKey(actorPrefixes.refusedUpTo, caller)
     const behindMs = (): number => {
       const refused = numberAt(this.#database, key) ?? 0
-      // the bank's own clock was wrong then, and its operator must not be locked out until that time
-      return refused > Date.now() + 2 * clockSkewMsMax ? 0 : refused + 1 - time
+      return wasClockWrong(refused) ? 0 : refused + 1 - time
     }
     const retryAfterMs = behindMs()
     if (retryAfterMs > 0)
@@ -57,4 +59,17 @@ export class Refusals {
       throw error
     }
   }
+}
+
+/**
+ * Throws `rate_limited` if a request was signed before the bank's start (milliseconds since 1970). A lost store may have refused
+ * it, or a command while the bank was stopped. Only for the operator, who usually has the bank's clock.
+ */
+export function checkSignedSince({ signed }: FastifyRequest, startedAt: number): void {
+  const retryAfterMs = startedAt - signed!.facts.time
+  if (retryAfterMs > 0 && !wasClockWrong(startedAt))
+    throw new MupibError('rate_limited', 'this request was signed before the bank started', {
+      hint: `if your clock is behind, try again in ${Math.ceil(retryAfterMs / 1000)} s`,
+      retryAfterMs,
+    })
 }

@@ -24,6 +24,7 @@ import {
 } from './json.ts'
 import type { BankOperations } from './operations.ts'
 import type { GivenUp } from './redemption.ts'
+import { checkSignedSince } from './refusals.ts'
 import { bankSchemas } from './schemas.ts'
 
 const isOwn = (request: FastifyRequest, bank: Bank): boolean =>
@@ -203,6 +204,7 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, 
   for (const kind of ['deposit', 'debit'] as const)
     server.post<{ Body: CashJson }>(`/${kind}s`, { schema: bankSchemas[kind] }, request => {
       const { account, amount, reference } = request.body
+      checkSignedSince(request, bank.startedAt)
       return bank.refusals.guard(request, () => operations[kind](account, amount, reference))
     })
   server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
