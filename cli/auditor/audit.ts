@@ -5,7 +5,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { storeLost } from '../../proto/statements.ts'
 import type { Auditor } from './auditor.ts'
-import type { BlockOf, OpenRedemption } from './money-store.ts'
+import type { BlockOf, OpenRedemption, TransferAt } from './money-store.ts'
 import { bookedOf } from './store.ts'
 
 /** One thing that must hold; amounts in minor units. */
@@ -37,12 +37,16 @@ export interface RedeemedRow {
   readonly state: 'open' | 'redeemed'
 }
 
+/** What a bank has paid under a revoked key, although no settlement orders it. */
+interface StrayRow extends TransferAt {
+  readonly amount: string
+}
+
 export interface Audit {
-  /** One of the auditor's certificates was revoked, so a thief may have signed in its name. */
-  readonly wasRevoked: boolean
   readonly auditor: { readonly name: string }
   readonly checks: readonly Check[]
   readonly settlements: readonly SettledRow[]
+  readonly strays: readonly StrayRow[]
   readonly redemptions: readonly RedeemedRow[]
   /** Settled payments that no block has decided yet; their tokens are not redeemed. Worth in minor units. */
   readonly undecided: { readonly count: number; readonly amount: string }
@@ -64,14 +68,15 @@ export function checkOf(
   return { check, holds, expected: String(expected), found: String(found), faults: faults.slice(0, faultsMax) }
 }
 
-/** Where a page of an audit begins: after a block, after a payment, or at the vendors' dues, which come last. */
+/** Where a page of an audit begins: after a block, a payment or a stray transfer, or at the vendors' dues, which come last. */
 export type AuditPosition =
   | { readonly of: 'blocks'; readonly after?: BlockOf }
   | { readonly of: 'settlements'; readonly after?: Digest }
+  | { readonly of: 'strays'; readonly after?: TransferAt }
   | { readonly of: 'dues' }
 
 /** Its checks cover only its own rows. */
-export interface AuditPage extends Partial<Pick<Audit, 'settlements' | 'redemptions' | 'wasRevoked'>> {
+export interface AuditPage extends Partial<Pick<Audit, 'settlements' | 'redemptions' | 'strays'>> {
   readonly checks: readonly Check[]
   /** Of a page of blocks: their number, and the number and worth of the settled payments in them. */
   readonly decided?: { readonly blocks: number; readonly payments: number; readonly worth: string }
@@ -84,6 +89,7 @@ const auditRowsMax = 10_000
 /** Audits a part of the books, so that the service neither holds all rows nor makes its caller wait for all. */
 export function auditPage(auditor: Auditor, at: AuditPosition, rowsMax = auditRowsMax): Promise<AuditPage> {
   if (at.of === 'blocks') return auditBlocks(auditor, at.after, rowsMax)
+  if (at.of === 'strays') return listStrays(auditor, at.after, rowsMax)
   return at.of === 'settlements' ? auditSettlements(auditor, at.after, rowsMax) : auditDues(auditor)
 }
 
@@ -100,9 +106,9 @@ export async function wholeAudit(name: string, pageAt: (at: AuditPosition) => Pr
   const decided = pages.flatMap(page => page.decided ?? [])
   return {
     auditor: { name },
-    wasRevoked: pages.some(({ wasRevoked }) => wasRevoked),
     checks: [...checks.values()],
     settlements,
+    strays: pages.flatMap(page => page.strays ?? []),
     redemptions: pages.flatMap(page => page.redemptions ?? []),
     undecided: {
       count: decided.reduce((left, { payments }) => left - payments, settlements.length),
@@ -223,8 +229,17 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
       checkOf('every settled payment was approved, and is kept', rows.length, rows.length - faults.length, faults),
     ],
     settlements: rows.map(row => (open.has(row.payload) ? { ...row, state: 'open' } : row)),
-    next: rows.length === rowsMax ? { of: 'settlements', after: rows.at(-1)!.payload } : { of: 'dues' },
+    next: rows.length === rowsMax ? { of: 'settlements', after: rows.at(-1)!.payload } : { of: 'strays' },
   }
+}
+
+async function listStrays(auditor: Auditor, after: TransferAt | undefined, rowsMax: number): Promise<AuditPage> {
+  const strays: StrayRow[] = []
+  for await (const { amount, ...at } of auditor.context.money.strays(after)) {
+    strays.push({ ...at, amount: amount.toString() })
+    if (strays.length === rowsMax) return { checks: [], strays, next: { of: 'strays', after: at } }
+  }
+  return { checks: [], strays, next: { of: 'dues' } }
 }
 
 /** Reads all settlements at once: what one leaves of a unit is paid with the next, and pages would miss some new ones. */
@@ -242,8 +257,5 @@ async function auditDues(auditor: Auditor): Promise<AuditPage> {
     all.due += whole
     all.paid += paid
   }
-  return {
-    checks: [checkOf('each vendor is paid the whole units of its due', all.due, all.paid, faults)],
-    wasRevoked: auditor.home.members.revokedCount('auditor', auditor.home.name) > 0,
-  }
+  return { checks: [checkOf('each vendor is paid the whole units of its due', all.due, all.paid, faults)] }
 }

@@ -9,6 +9,7 @@ import type { Reconciled } from './reconcile.ts'
 function booksText(books: Json): string {
   const decided = books.decided as Json
   const undecided = books.undecided as Json
+  const stray = books.stray as Json
   const open = books.open as { transfers: Json[]; redemptions: Json[] }
   const head = pairs([
     ['decided blocks', decided.blocks],
@@ -23,6 +24,7 @@ function booksText(books: Json): string {
       'delivered, not decided',
       `${undecided.worth} in ${undecided.payments} payments, of which ${undecided.paid} is paid`,
     ],
+    ['lost under revoked keys', `${stray.paid} in ${stray.transfers} transfers`],
     ['open transfers', open.transfers.length],
     ['open redemptions', open.redemptions.length],
   ])

@@ -38,6 +38,9 @@ export interface Settlement {
   readonly transfer: SignedStatement<Transfer> | undefined
 }
 
+/** Names a transfer: each bank pays at most once for a payment. */
+export type TransferAt = Pick<Transfer, 'payload' | 'bank'>
+
 /** What one vendor is paid within a block. */
 export interface VendorShare {
   readonly vendor: string
@@ -123,6 +126,26 @@ export class MoneyStore {
     const range = actorRange(actorPrefixes.settlement)
     for await (const [key, row] of this.#database.iterate(after === undefined ? range : rangeAfter(range, after)))
       yield this.#readSettlement(toHex(key.subarray(1)), row)
+  }
+
+  /** Returns whether a settlement has ordered a transfer at this bank. */
+  isOrdered({ payload, bank }: TransferAt): boolean {
+    return this.settlement(payload)?.transfer?.statement.bank === bank
+  }
+
+  /** Records a transfer that a thief may have signed. It is no settlement, so a vendor can still be owed for its payment. */
+  putStray({ payload, bank, amount }: Transfer): WriteOp {
+    return putNumber(actorKey(actorPrefixes.strayTransfer, payload, Buffer.from(bank)), amount)
+  }
+
+  /** Yields those that no settlement has ordered since, in minor units: all, or those after one. */
+  async *strays(after?: TransferAt): AsyncGenerator<TransferAt & { readonly amount: bigint }> {
+    const all = actorRange(actorPrefixes.strayTransfer)
+    const range = after ? rangeAfter(all, after.payload, Buffer.from(after.bank)) : all
+    for await (const [key, row] of this.#database.iterate(range)) {
+      const at = { payload: toHex(key.subarray(1, 33)), bank: Buffer.from(key.subarray(33)).toString() }
+      if (!this.isOrdered(at)) yield { ...at, amount: new Reader(row).amount(limits.amount) }
+    }
   }
 
   async vendorTotals(): Promise<Map<string, VendorTotals>> {

@@ -117,7 +117,7 @@ export async function othersBooks(output: Output, audit: Audit): Promise<OthersB
   const { own: settings, servicesFile } = openAuditorHome(output.dir)
   for (const bank of new Set([
     settings.bank,
-    ...[...audit.settlements, ...audit.redemptions].flatMap(row => row.bank ?? []),
+    ...[...audit.settlements, ...audit.strays, ...audit.redemptions].flatMap(row => row.bank ?? []),
   ]))
     try {
       banks.set(bank, await (bank === here ? ownBooks : remoteBooks)(output, audit, bank))

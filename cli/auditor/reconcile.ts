@@ -22,52 +22,49 @@ export interface Reconciled {
   readonly holds: boolean
 }
 
-/** Compares rows by key. A row that one side lacks, or with different amounts, is a fault. */
-function compare(ours: ReadonlyMap<string, string>, theirs: ReadonlyMap<string, string>, what: string): string[] {
+/** A key, and an amount in minor units. */
+type Row = readonly [string, string]
+
+/** Compares rows by key, and their sums. A row that one side lacks, or with different amounts, is a fault. */
+function compare(check: string, what: string, ours: readonly Row[], theirs: readonly Row[]): Check {
+  const [here, there] = [new Map(ours), new Map(theirs)]
   const faults: string[] = []
-  for (const [key, amount] of ours)
-    if (theirs.get(key) !== amount) faults.push(`${what} ${key}: ${amount} here, ${theirs.get(key) ?? 'nothing'} there`)
-  for (const [key, amount] of theirs) if (!ours.has(key)) faults.push(`${what} ${key}: nothing here, ${amount} there`)
-  return faults
+  for (const [key, amount] of here)
+    if (there.get(key) !== amount) faults.push(`${what} ${key}: ${amount} here, ${there.get(key) ?? 'nothing'} there`)
+  for (const [key, amount] of there) if (!here.has(key)) faults.push(`${what} ${key}: nothing here, ${amount} there`)
+  const sum = (rows: readonly Row[]): bigint => sumOf(rows.map(([, amount]) => amount))
+  return checkOf(check, sum(ours), sum(theirs), faults)
 }
 
 function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
   const openTransfers = new Set(audit.settlements.filter(({ state }) => state === 'open').map(({ payload }) => payload))
   const paid = audit.settlements.filter(row => row.state === 'paid' && row.bank === bank)
-  // A thief's transfer of nothing is no difference while nobody is owed anything. Before a revocation it gives the theft away.
-  const settled = new Set(audit.settlements.map(({ payload }) => payload))
-  const counted = books.transfers.filter(
-    ({ payload, amount }) => !audit.wasRevoked || amount !== '0' || settled.has(payload),
-  )
+  const strays = new Map(audit.strays.filter(row => row.bank === bank).map(({ payload, amount }) => [payload, amount]))
   // a transfer that the bank has carried out, but whose reply has not arrived, still counts as in flight here
-  const transfers = counted.filter(({ payload }) => !openTransfers.has(payload))
+  const transfers = books.transfers.filter(({ payload }) => !openTransfers.has(payload) && !strays.has(payload))
   const ofBank = audit.redemptions.filter(row => row.bank === bank)
   const openRecords = new Set(ofBank.filter(({ state }) => state === 'open').map(({ record }) => record))
-  const redeemed = ofBank.filter(({ state }) => state === 'redeemed')
-  const redemptions = books.redemptions.filter(({ record }) => !openRecords.has(record))
-  const transferKey = (vendor: string, payload: string): string => `${payload} to ${vendor}`
   const { check } = books
+  const lost = compare(
+    `${bank} has paid under revoked keys what is booked as lost`,
+    'payment',
+    [...strays],
+    books.transfers.filter(({ payload }) => strays.has(payload)).map(({ payload, amount }) => [payload, amount]),
+  )
   return [
     ...(check ? [checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults)] : []),
-    checkOf(
+    compare(
       `${bank} has paid vendors what was transferred`,
-      sumOf(paid.map(({ transfer }) => transfer)),
-      sumOf(transfers.map(({ amount }) => amount)),
-      compare(
-        new Map(paid.map(({ payload, vendor, transfer }) => [transferKey(vendor, payload), transfer])),
-        new Map(transfers.map(({ payload, payee, amount }) => [transferKey(payee, payload), amount])),
-        'payment',
-      ),
+      'payment',
+      paid.map(({ payload, vendor, transfer }) => [`${payload} to ${vendor}`, transfer]),
+      transfers.map(({ payload, payee, amount }) => [`${payload} to ${payee}`, amount]),
     ),
-    checkOf(
+    ...(strays.size > 0 ? [lost] : []),
+    compare(
       `${bank} has paid for what was redeemed`,
-      sumOf(redeemed.map(({ amount }) => amount)),
-      sumOf(redemptions.map(({ amount }) => amount)),
-      compare(
-        new Map(redeemed.map(({ record, amount }) => [record, amount])),
-        new Map(redemptions.map(({ record, amount }) => [record, amount])),
-        'block',
-      ),
+      'block',
+      ofBank.filter(({ state }) => state === 'redeemed').map(({ record, amount }) => [record, amount]),
+      books.redemptions.filter(({ record }) => !openRecords.has(record)).map(({ record, amount }) => [record, amount]),
     ),
   ]
 }
@@ -79,15 +76,11 @@ function vendorCheck(audit: Audit, vendor: string, sales: readonly SaleRow[]): {
     own.filter(({ state }) => state === 'presented' || state === 'waiting').map(sale => sale.payment),
   )
   const settled = audit.settlements.filter(({ vendorName, payload }) => vendorName === vendor && !open.has(payload))
-  const check = checkOf(
+  const check = compare(
     `${vendor} has delivered what was settled`,
-    sumOf(settled.map(({ worth }) => worth)),
-    sumOf(delivered.map(({ price }) => String(price))),
-    compare(
-      new Map(settled.map(({ payload, worth }) => [payload, worth])),
-      new Map(delivered.map(({ payment, price }) => [payment, String(price)])),
-      'payment',
-    ),
+    'payment',
+    settled.map(({ payload, worth }) => [payload, worth]),
+    delivered.map(({ payment, price }) => [payment, String(price)]),
   )
   return { check, open: open.size }
 }

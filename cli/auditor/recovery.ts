@@ -36,13 +36,19 @@ type Paid = ReadonlyMap<Digest, SignedStatement<Transfer>>
 const isDecided = (store: AuditorStore, payload: Digest): boolean =>
   (store.payments.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
 
+/** Under a key that is not revoked, such a transfer stays out of the books, so that reconciling reveals the theft. */
+const isStray = ({ home, money }: Context, transfer: Transfer): boolean =>
+  home.members.isRevoked(transfer.signer) && !money.isOrdered(transfer)
+
 const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
   (own.bankLimits.get(members.bankOf(bank)?.name ?? '') ?? 0n) > 0n
 
 /** Takes up the own blocks and transfers that the store lacks. Throws if the auditor's bank does not answer. */
 export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
-  const { store, home } = context
-  const paid = await paidBefore(context, parts)
+  const { store, money, home } = context
+  const unknown = await paidBefore(context, parts)
+  const open = unknown.filter(({ statement }) => !isDecided(store, statement.payload))
+  const paid: Paid = new Map(open.map(transfer => [transfer.statement.payload, transfer]))
   const lost = await store.lostBlocks()
   // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
   // outside any block; payments that it accepted may be dated slightly ahead
@@ -56,6 +62,7 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
     ...(await forgetWaiting(context, parts, paid)),
     {
       operations: [
+        ...unknown.flatMap(({ statement }) => (isStray(context, statement) ? money.putStray(statement) : [])),
         store.putRecovery({ at, isComplete: true }),
         store.putUncheckedSince(undefined),
         store.putAwaitsSales(true),
@@ -71,13 +78,15 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
  * Asks every bank, because the auditor may have had its account elsewhere before. Throws `unreachable` and the like if
  * its present one does not answer: it would not know whom it has paid.
  */
-async function paidBefore({ home, store, log }: Context, { checks }: RecoveryParts): Promise<Paid> {
+async function paidBefore(context: Context, { checks }: RecoveryParts): Promise<SignedStatement<Transfer>[]> {
+  const { home, store, log } = context
   const paid = home.members.all('bank').map(async ({ name }) => {
     try {
       const unknown: SignedStatement<Transfer>[] = []
       // an old copy knows most of them, and millions would not fit into memory
       for await (const transfer of paidTransfers({ identity: identityOf(home), checks }, home, name))
-        if (!isDecided(store, transfer.statement.payload)) unknown.push(transfer)
+        if (!isDecided(store, transfer.statement.payload) || isStray(context, transfer.statement))
+          unknown.push(transfer)
       return unknown
     } catch (error) {
       const { code, message } = toMupibError(error)
@@ -89,7 +98,7 @@ async function paidBefore({ home, store, log }: Context, { checks }: RecoveryPar
       return []
     }
   })
-  return new Map((await Promise.all(paid)).flat().map(transfer => [transfer.statement.payload, transfer]))
+  return (await Promise.all(paid)).flat()
 }
 
 /** Returns blocks that are undecided in an old copy although the ledger has later ones. */

@@ -144,10 +144,12 @@ export async function booksJson(auditor: Auditor): Promise<Json> {
   const vendors = new Map<string, { name: string; payments: number; worth: bigint }>()
   let all = { payments: 0, worth: 0n, paid: 0n }
   for await (const { vendor, vendorName, worth, transfer } of money.settlements()) {
-    const { payments, worth: before } = vendors.get(vendor) ?? { payments: 0, worth: 0n }
-    vendors.set(vendor, { name: vendorName, payments: payments + 1, worth: before + worth })
+    const { name, payments, worth: before } = vendors.get(vendor) ?? { name: '', payments: 0, worth: 0n }
+    vendors.set(vendor, { name: name || vendorName, payments: payments + 1, worth: before + worth })
     all = { payments: all.payments + 1, worth: all.worth + worth, paid: all.paid + (transfer?.statement.amount ?? 0n) }
   }
+  let stray = { transfers: 0, paid: 0n }
+  for await (const { amount } of money.strays()) stray = { transfers: stray.transfers + 1, paid: stray.paid + amount }
   const openTransfers = auditor.outbox.openTransfers()
   const openRedemptions = auditor.outbox.openRedemptions()
   const settledWorth = total.paid + total.margin
@@ -159,6 +161,7 @@ export async function booksJson(auditor: Auditor): Promise<Json> {
       worth: all.worth - settledWorth,
       paid: all.paid - total.paid,
     },
+    stray,
     vendors: [...vendors].map(([key, { name, payments, worth }]) => {
       const { due, paid } = totals.get(key) ?? { due: 0n, paid: 0n }
       const open = openTransfers.filter(({ vendor }) => vendor === key)

@@ -155,9 +155,11 @@ function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperation
 function auditPositionOf(body: unknown): AuditPosition {
   const fields = new FieldReader(body, 'audit', 'bad_input')
   const of = fields.raw('of')
-  if (of !== 'blocks' && of !== 'settlements' && of !== 'dues') return fields.fail('of', 'blocks, settlements or dues')
+  if (of !== 'blocks' && of !== 'settlements' && of !== 'strays' && of !== 'dues')
+    return fields.fail('of', 'blocks, settlements, strays or dues')
   if (of === 'dues' || !fields.has('after')) return { of }
   if (of === 'settlements') return { of, after: fields.hex('after', 32) }
   const after = fields.object('after')
+  if (of === 'strays') return { of, after: { payload: after.hex('payload', 32), bank: after.text('bank') } }
   return { of, after: { user: after.hex('user', 32), number: after.integer('number', 0, Number.MAX_SAFE_INTEGER) } }
 }

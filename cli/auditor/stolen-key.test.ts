@@ -163,23 +163,30 @@ it('reconciles after it has taken back such an approval, and is not stopped by w
   await restarted.storeCheck.hear('vendor-1', statementToText(approval))
 })
 
-it.for([
-  ['passes over a thief’s transfer of nothing', { amount: 0n, revokes: true, faults: 0 }],
-  ['shows it while no key is revoked', { amount: 0n, revokes: false, faults: 1 }],
-  ['shows a thief’s transfer of money', { amount: 5n, revokes: true, faults: 1 }],
-] as const)('for a declined payment, reconciling %s', async ([, { amount, revokes, faults }]) => {
+it.for([true, false])('books a thief’s transfers for declined payments if the key is revoked: %s', async revokes => {
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0 }, store)
-  const user = await world.user(2)
-  const { payment } = await world.buy(robbed, user, user.tokens, { details: { deadline: 1 } })
+  const user = await world.user(3)
+  await world.buy(robbed, user, user.tokens.slice(2))
+  await robbed.outbox.settled()
+  for (const [at, amount] of [0n, 5n].entries()) {
+    const { payment } = await world.buy(robbed, user, [user.tokens[at]!], { details: { deadline: 1 } })
+    await transferAsThief(world, robbed.home, world.digest(payment), amount)
+  }
   await robbed.close()
-  await transferAsThief(world, robbed.home, world.digest(payment), amount)
 
   const auditor = await world.auditorAt(await rekey(world, robbed.home, revokes), store, true)
   world.onClose(() => auditor.close())
-  const { checks, unchecked } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor))
-  expect([checks.filter(({ holds }) => !holds).length, unchecked]).toEqual([faults, []])
+  const faults = async (): Promise<string[]> => {
+    const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor, 1))
+    return checks.flatMap(check => check.faults)
+  }
+  expect((await booksJson(auditor)).stray).toEqual(revokes ? { transfers: 2, paid: 5n } : { transfers: 0, paid: 0n })
+  expect(await faults()).toHaveLength(revokes ? 0 : 2)
+  // the thief of the next key is not covered by that
+  await transferAsThief(world, auditor.home, 'ab'.repeat(32))
+  expect(await faults()).toHaveLength(revokes ? 1 : 3)
 })
 
 it.for(['outside any block', 'in the thief’s block'])(
