@@ -32,7 +32,7 @@ export interface Machine {
   /** `origin` is the peer whose stream the input came from, if any. Honest cores ignore it. */
   step(input: Input, now: number, origin: number | undefined): readonly Effect[]
   /** False if a message would change nothing. */
-  isWanted(message: Message): boolean
+  isWanted(message: Message, now: number): boolean
   heldVotes(validator: number): HeldVotes | undefined
   certificates(view: number): readonly QuorumCertificate[]
   /** True while this block is being fetched. */
@@ -45,7 +45,7 @@ export interface Machine {
 /** Wraps a core without changing its behaviour. */
 export const machineOf = (core: Core): Machine => ({
   step: (input, now) => step(core, input, now),
-  isWanted: message => isWanted(core, message),
+  isWanted: (message, now) => isWanted(core, message, now),
   heldVotes: validator => heldVotesOf(core, validator),
   certificates: view => certificatesFor(core, view),
   wantsBlock: digest => isBlockMissing(core, digest),

@@ -2,7 +2,16 @@
 import type { Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
 import type { Digest } from '../proto/hash.ts'
 import { clockOffsetMs } from './pace.ts'
-import { type Core, entryCertificates, finalView, isInWindow, leaderAt, type Signing, sameBallot } from './state.ts'
+import {
+  type Core,
+  entryCertificates,
+  finalView,
+  isInWindow,
+  leaderAt,
+  type Signing,
+  sameBallot,
+  wasAssistedLately,
+} from './state.ts'
 import { certificateOf, votersOf } from './tally.ts'
 import type { HeldVotes, Message } from './types.ts'
 import { viewTimeoutMs } from './work.ts'
@@ -32,12 +41,12 @@ export const isBlockMissing = (core: Core, digest: Digest): boolean => core.fetc
 /**
  * Returns false if a message would change nothing, so that its signatures need no check: a certificate already held
  * for its view, or a vote already counted or for a decided view. A repeated Nullify is wanted once in each timeout
- * (5c).
+ * (5c). `now` is the local time, as for `step`.
  */
-export function isWanted(core: Core, message: Message): boolean {
+export function isWanted(core: Core, message: Message, now: number): boolean {
   if (message.type === 'proposal') return isProposalWanted(core, message.proposal)
   if (message.type === 'certificate') return isCertificateWanted(core, message.certificate)
-  return isVoteWanted(core, message.vote)
+  return isVoteWanted(core, message.vote, now)
 }
 
 function isProposalWanted(core: Core, { block, parentCertificate, nullifications }: Proposal): boolean {
@@ -57,17 +66,12 @@ function isCertificateWanted(core: Core, certificate: QuorumCertificate): boolea
   return !held || (certificate.kind === 'finalize' && held.digest !== certificate.digest)
 }
 
-function isVoteWanted(core: Core, vote: Vote): boolean {
+function isVoteWanted(core: Core, vote: Vote, now: number): boolean {
   if (vote.signer === core.config.self) return false
   const held = core.rounds.get(vote.view)?.votes.get(vote.signer)?.[vote.kind]
   const isNews = vote.view > finalView(core) && !(held && sameBallot(held, vote))
   if (isNews && (isInWindow(core, vote.view) || vote.view > (core.newest.get(vote.signer)?.view ?? 0))) return true
-  return vote.kind === 'nullify' && !wasAssistedLately(core, vote.signer)
-}
-
-function wasAssistedLately(core: Core, validator: number): boolean {
-  const assistedAt = core.assistedAt.get(validator)
-  return assistedAt !== undefined && core.elapsed < assistedAt + core.config.timing.timeoutMs
+  return vote.kind === 'nullify' && !wasAssistedLately(core, vote.signer, now)
 }
 
 /** For status and logs: the state of the current view, and who has not voted. */

@@ -70,6 +70,7 @@ import { askHeldVotes, mayStartSigning, staySuspended, takeHeldVotes, whatPeersM
 import {
   broadcast,
   type Core,
+  elapsedAt,
   finalView,
   isInWindow,
   journal,
@@ -79,6 +80,7 @@ import {
   report,
   roundOf,
   type Turn,
+  wasAssistedLately,
 } from './state.ts'
 import {
   accuseLeader,
@@ -115,7 +117,7 @@ export type { Core } from './state.ts'
  */
 export function step(core: Core, input: Input, now: number): Effect[] {
   const turn: Turn = { core, now, entries: [], urgent: false, effects: [] }
-  core.elapsed += Math.max(0, now - (core.lastNow ?? now))
+  core.elapsed = elapsedAt(core, now)
   core.lastNow = now
   absorb(turn, input)
   applyRules(turn)
@@ -249,8 +251,7 @@ function isRepeatedNullify(core: Core, { kind, view, signer }: Vote): boolean {
 
 function assist(turn: Turn, peer: number): void {
   const { core } = turn
-  const assistedAt = core.assistedAt.get(peer)
-  if (assistedAt !== undefined && core.elapsed < assistedAt + core.config.timing.timeoutMs) return
+  if (wasAssistedLately(core, peer, turn.now)) return
   core.assistedAt.set(peer, core.elapsed)
   resendTo(turn, peer)
 }

@@ -261,3 +261,12 @@ export function entryCertificates(core: Core, view: number): QuorumCertificate[]
   if (before) return [before.finalization ?? before.notarization, before.nullification].filter(c => c !== undefined)
   return view - 1 === finalView(core) && core.final.certificate ? [core.final.certificate] : []
 }
+
+/** Returns the core's clock at a local time. `elapsed` itself moves only with a step, and an idle core takes none. */
+export const elapsedAt = (core: Core, now: number): number => core.elapsed + Math.max(0, now - (core.lastNow ?? now))
+
+/** Rule 5c: returns whether a validator was sent what it may lack within the last T. */
+export function wasAssistedLately(core: Core, validator: number, now: number): boolean {
+  const assistedAt = core.assistedAt.get(validator)
+  return assistedAt !== undefined && elapsedAt(core, now) < assistedAt + core.config.timing.timeoutMs
+}

@@ -78,7 +78,7 @@ describe('rule 9: evidence', () => {
     lone.propose(one)
     lone.certificate('finalize', one)
     for (const late of [vote(3, 'notarize', one), vote(3, 'notarize', other)]) {
-      expect(isWanted(lone.core, { type: 'vote', vote: late })).toBe(false)
+      expect(isWanted(lone.core, { type: 'vote', vote: late }, lone.now)).toBe(false)
       lone.feed({ type: 'vote', vote: late })
     }
     expect(evidenceOf(lone)).toEqual([])
@@ -174,7 +174,7 @@ describe('memory', () => {
 describe('queries', () => {
   test('a message that would change nothing is not wanted', () => {
     const lone = new Lone()
-    const wants = (message: Message) => isWanted(lone.core, message)
+    const wants = (message: Message) => isWanted(lone.core, message, lone.now)
     const notarize: Message = { type: 'vote', vote: vote(1, 'notarize', one) }
     const nullify: Message = { type: 'vote', vote: vote(1, 'nullify', 1) }
     const notarization: Message = { type: 'certificate', certificate: certificate('notarize', one) }
@@ -191,8 +191,8 @@ describe('queries', () => {
     expect(wants(nullify)).toBe(true)
     lone.vote(1, 'nullify', 1)
     expect(wants(nullify)).toBe(false)
+    // although the core has taken no step since
     lone.now += defaultTiming.timeoutMs
-    lone.feed({ type: 'timer' })
     expect(wants(nullify)).toBe(true)
     lone.certificate('finalize', one)
     for (const message of [notarize, notarization, finalization, proposed]) expect(wants(message)).toBe(false)

@@ -319,7 +319,7 @@ export class Replica {
 
   /** Handles a consensus message. Throws `bad_signature`. */
   receive(origin: number, message: Message): void {
-    if (!this.injected.machine.isWanted(message)) return
+    if (!this.injected.machine.isWanted(message, Date.now())) return
     if (!this.#isSigned(message))
       throw new MupibError('bad_signature', `a ${message.type} whose signature does not hold`)
     if (message.type !== 'proposal') this.#loop.pushFrom(origin, message)

@@ -195,7 +195,7 @@ export class MissingData {
       (peer, response): Attempt => {
         if (response.type !== 'certificates') return 'next'
         const isNews = (certificate: QuorumCertificate): boolean =>
-          machine.isWanted({ type: 'certificate', certificate })
+          machine.isWanted({ type: 'certificate', certificate }, Date.now())
         const certificates = response.certificates.map(decodeQuorumCertificate).filter(isNews)
         if (!certificates.every(certificate => signatures.certificate(certificate))) {
           this.#ports.blame(peer, 'a fetched certificate that does not hold')
