@@ -4,8 +4,7 @@ import type { Digest } from '../../proto/hash.ts'
 import type { Effect } from '../types.ts'
 import { type Wrap, withEffects } from './wrap.ts'
 
-type Fault = 'height' | 'time' | 'future' | 'outcome' | 'ahead' | 'unknown' | 'twice' | 'gap' | 'orphan' | 'bare'
-const faults: readonly Fault[] = [
+const faults = [
   'height',
   'time',
   'future',
@@ -18,7 +17,10 @@ const faults: readonly Fault[] = [
   'orphan',
   'orphan',
   'bare',
-]
+  'standstill',
+  'network',
+] as const
+type Fault = (typeof faults)[number]
 
 export const invalidProposer: Wrap = (machine, { config, random }) => {
   const { self, validators, signer, genesis } = config
@@ -51,6 +53,13 @@ export const invalidProposer: Wrap = (machine, { config, random }) => {
         return remade({ ...header, height: header.height + random.pick([-1, 1, 5]) }, records, false)
       case 'time':
         return remade({ ...header, time: header.time - 100_000 }, records, false)
+      case 'standstill': {
+        // a much earlier time is refused for its age, whatever the parent's
+        const parent = known.findLast(({ digest }) => digest === header.parent) ?? older
+        return remade({ ...header, time: parent.header.time }, records, false)
+      }
+      case 'network':
+        return remade({ ...header, network: random.digest() }, records, false)
       case 'future':
         return remade({ ...header, time: header.time + 100_000 }, records, false)
       case 'outcome':

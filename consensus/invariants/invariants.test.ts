@@ -7,10 +7,11 @@ import type { FinalBlock } from '../types.ts'
 import { createAgreement } from './agreement.ts'
 import type { Observation } from './invariant.ts'
 import { createOutcomes } from './outcomes.ts'
+import { createValidity } from './validity.ts'
 import { createVotes } from './votes.ts'
 
-const finalAfter = (parent: FinalBlock, view: number): FinalBlock => {
-  const block = child(parent.block, view)
+const finalAfter = (parent: FinalBlock, view: number, records: readonly string[] = []): FinalBlock => {
+  const block = child(parent.block, view, { records })
   return { block, outcome: toyOutcome(block) }
 }
 const finalizes = (node: number, final: FinalBlock, own = final.outcome): Observation => ({
@@ -28,6 +29,13 @@ describe('checkers can fail', () => {
     expect(agreement.observe(finalizes(1, finalAfter(genesis, 1)))).toBeUndefined()
     expect(agreement.observe(finalizes(2, finalAfter(genesis, 2)))).toContain('height 1')
     expect(agreement.observe(finalizes(0, finalAfter(finalAfter(genesis, 2), 3)))).toContain('height 2')
+  })
+
+  test('I1: a record in two final blocks', () => {
+    const validity = createValidity(genesis.block.header.network, () => Number.POSITIVE_INFINITY)
+    const first = finalAfter(genesis, 1, [record(1)])
+    for (const node of [0, 1]) expect(validity.observe(finalizes(node, first))).toBeUndefined()
+    expect(validity.observe(finalizes(0, finalAfter(first, 2, [record(1)])))).toContain('repeats a record')
   })
 
   test('I5: an own outcome that is not the certified one, and two certified ones', () => {

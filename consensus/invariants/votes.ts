@@ -1,8 +1,9 @@
 // I7: no honest key ever signs two conflicting votes, crashes included, and no store that was left alone lacks what
 // its key signed. Conflicting: two different Notarize, two different Finalize, two proposals, or Nullify and
-// Finalize, in one view (rule 9).
+// Finalize, in one view (rule 9). A node that rejoins may sign in no view in which its lost store did (rule 8d).
 import type { Vote } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/hash.ts'
+import type { CoreEvent } from '../types.ts'
 import type { Invariant } from './invariant.ts'
 
 interface Signed {
@@ -24,13 +25,25 @@ function conflictOf(signed: Signed, vote: Vote): string | undefined {
 
 export function createVotes(): Invariant {
   const nodes = new Map<number, Map<number, Signed>>()
-  const replaced = new Set<number>()
+  /** The last view in which a node had signed when it lost its store. */
+  const lostUpTo = new Map<number, number>()
+  const suspended = new Set<number>()
   const signedBy = (node: number, view: number): Signed => {
     const views = nodes.get(node) ?? new Map<number, Signed>()
     nodes.set(node, views)
     const signed = views.get(view) ?? {}
     views.set(view, signed)
     return signed
+  }
+  const faultOf = (node: number, event: CoreEvent): string | undefined => {
+    const lost = lostUpTo.get(node)
+    if (event.type === 'suspended') {
+      suspended.add(node)
+      if (lost === undefined) return `n${node} lost votes of view ${event.view} from a store that nobody touched`
+    }
+    if (event.type === 'maySign' && suspended.has(node) && event.fromView <= lost!)
+      return `n${node} may sign from view ${event.fromView} on, but its lost store had signed in view ${lost}`
+    return undefined
   }
   return {
     name: 'I7',
@@ -50,11 +63,8 @@ export function createVotes(): Invariant {
         return signed.proposed === digest ? undefined : `n${node} in view ${header.view}: two proposals`
       }
       if (observation.type === 'accuses') return `n${node} holds evidence against honest n${observation.validator}`
-      if (observation.type === 'forgets') replaced.add(node)
-      else if (observation.type === 'reports' && observation.event.type === 'suspended' && !replaced.has(node)) {
-        return `n${node} lost votes of view ${observation.event.view} from a store that nobody touched`
-      }
-      return undefined
+      if (observation.type === 'forgets') lostUpTo.set(node, Math.max(0, ...(nodes.get(node)?.keys() ?? [])))
+      return observation.type === 'reports' ? faultOf(node, observation.event) : undefined
     },
   }
 }

@@ -75,15 +75,6 @@ export const formerBugs: readonly PlantedBug[] = [
     ),
   ),
   bug(
-    'proposed-record-not-taken-up',
-    'a record that a lost proposal brought is no work, although others announce it',
-    change(
-      'node/replica/executor.ts',
-      'mempool.proposedOnly.has(digest) ||',
-      '(mempool.proposedOnly.has(digest) && !BUG) ||',
-    ),
-  ),
-  bug(
     'claims-relayed-unchecked',
     'banks and auditors submit whatever claim anybody hands them',
     change('cli/channel/escrow/book.ts', 'if (refusal) throw refusedError', 'if (refusal && !BUG) throw refusedError'),
@@ -95,15 +86,6 @@ export const formerBugs: readonly PlantedBug[] = [
       'node/sync/announcements.ts',
       'if (this.#timer || this.#isStopped || mempool.size === 0) return',
       'if (this.#timer || mempool.size === 0 || (this.#isStopped && !BUG)) return',
-    ),
-  ),
-  bugInLoss(
-    'rejoins-from-tip',
-    'a validator that rejoins signs in views that were decided long ago',
-    change(
-      'consensus/restart.ts',
-      'core.signFrom = core.view',
-      'core.signFrom = core.view > finalView(core) + 1 && BUG ? finalView(core) + 1 : core.view',
     ),
   ),
   bugInLoss(

@@ -7,6 +7,11 @@ export interface ConsensusBug extends PlantedBug {
   readonly wish?: Wish
 }
 
+/** Switches a condition off. */
+const never = (file: string, condition: string) => change(file, condition, `(${condition} && !BUG)`)
+
+const invalidProposals: Wish = { adversaries: ['invalid-proposer'] }
+
 export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'quorum-one-short',
@@ -58,14 +63,8 @@ export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'gaps-not-checked',
     summary: 'a proposal may skip views that were not nullified',
-    patches: [
-      change(
-        'consensus/proposal.ts',
-        'if (!areGapsNullified(turn, parentView, header.view))',
-        'if (!areGapsNullified(turn, parentView, header.view) && !BUG)',
-      ),
-    ],
-    wish: { adversaries: ['invalid-proposer'] },
+    patches: [never('consensus/proposal.ts', '!areGapsNullified(turn, parentView, header.view)')],
+    wish: invalidProposals,
   },
   {
     name: 'parent-not-checked',
@@ -76,11 +75,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
         'finalView(core) : core.certified.get(parent)?.view',
         'finalView(core) : (core.certified.get(parent) ?? (BUG ? core.blocks.get(parent)?.block.header : undefined))?.view',
       ),
-      change(
-        'consensus/proposal.ts',
-        'if (header.parentOutcome !== certifiedOutcome(core, header.parent))',
-        'if (header.parentOutcome !== certifiedOutcome(core, header.parent) && !BUG)',
-      ),
+      never('consensus/proposal.ts', 'header.parentOutcome !== certifiedOutcome(core, header.parent)'),
       change(
         'consensus/tree.ts',
         'parentOutcome === core.final.outcome',
@@ -88,7 +83,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
       ),
       change('consensus/tree.ts', 'node.outcome === parentOutcome', '(node.outcome === parentOutcome || BUG)'),
     ],
-    wish: { adversaries: ['invalid-proposer'] },
+    wish: invalidProposals,
   },
   {
     name: 'outcome-not-compared',
@@ -100,7 +95,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
         'executed && executed.outcome === outcome',
         'executed && (executed.outcome === outcome || BUG)',
       ),
-      change('node/replica/executor.ts', 'if (outcome !== certified)', 'if (outcome !== certified && !BUG)'),
+      never('node/replica/executor.ts', 'outcome !== certified'),
     ],
     wish: { isWrong: true },
   },
@@ -131,11 +126,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     name: 'held-votes-not-asked',
     summary: 'a validator signs after a start without asking what others hold of its key',
     patches: [
-      change(
-        'consensus/restart.ts',
-        'if (turn.core.config.validators > 1)',
-        'if (turn.core.config.validators > 1 && !BUG)',
-      ),
+      never('consensus/restart.ts', 'turn.core.config.validators > 1'),
       change(
         'consensus/restart.ts',
         'core.answered.size < core.quorum - 1)',
@@ -184,7 +175,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'records-not-announced',
     summary: 'a record that gossip lost is known to one validator only',
-    patches: [change('node/sync/announcements.ts', 'if (digests.length > 0)', 'if (digests.length > 0 && !BUG)')],
+    patches: [never('node/sync/announcements.ts', 'digests.length > 0')],
   },
   {
     name: 'certificates-unverified',
@@ -203,11 +194,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     summary: 'fetched final blocks are not checked against their certificate',
     patches: [
       change('node/sync/block-sync.ts', '    checkFinality({', '    if (!BUG) checkFinality({'),
-      change(
-        'node/sync/block-sync.ts',
-        'if (!this.#ports.signatures.certificate(finality.certificate))',
-        'if (!this.#ports.signatures.certificate(finality.certificate) && !BUG)',
-      ),
+      never('node/sync/block-sync.ts', '!this.#ports.signatures.certificate(finality.certificate)'),
     ],
     wish: { adversaries: ['lying-peer'] },
   },
@@ -262,12 +249,74 @@ export const consensusBugs: readonly ConsensusBug[] = [
     name: 'unfinished-block-no-work',
     summary: 'a block that is notarized but not final waits until other work comes',
     patches: [change('consensus/work.ts', 'if (complete && !carrier)', 'if (complete && (!carrier || BUG))')],
-    wish: { isSieved: true },
+    wish: { kind: 'sieved' },
   },
   {
     name: 'straggler-not-helped',
     summary: 'a validator that repeats its Nullify is not sent what it lacks',
     patches: [change('consensus/simplex.ts', 'vote)) assist(', 'vote) && !BUG) assist(')],
-    wish: { isSieved: true },
+    wish: { kind: 'sieved' },
+  },
+  {
+    name: 'height-not-checked',
+    summary: 'a block may have any height',
+    patches: [never('consensus/proposal.ts', 'header.height !== parent.header.height + 1')],
+    wish: invalidProposals,
+  },
+  {
+    name: 'time-stands-still',
+    summary: 'a block may have the time of its parent',
+    patches: [
+      never('consensus/proposal.ts', 'header.time <= parent.header.time'),
+      never('node/ledger/execute.ts', 'header.time <= parentTime'),
+    ],
+    wish: invalidProposals,
+  },
+  {
+    name: 'network-not-checked',
+    summary: 'a block may name another network',
+    patches: [
+      never('consensus/proposal.ts', 'header.network !== core.config.network'),
+      never('node/replica/signatures.ts', 'block.header.network !== this.#network'),
+    ],
+    wish: invalidProposals,
+  },
+  {
+    name: 'future-block-accepted',
+    summary: 'a block may be ahead of all clocks',
+    patches: [change('consensus/proposal.ts', 'time === parent.time + 1)', 'time === parent.time + 1 || BUG)')],
+    wish: invalidProposals,
+  },
+  {
+    name: 'rejoins-at-once',
+    summary: 'a validator that may rejoin does not wait for a later block',
+    patches: [never('consensus/restart.ts', 'finalView(core) <= core.suspendedView')],
+    wish: { fault: 'loseStore', kind: 'sieved' },
+  },
+  {
+    name: 'rejoins-from-tip',
+    summary: 'a validator that rejoins may sign in views that were decided long ago',
+    patches: [
+      change(
+        'consensus/restart.ts',
+        'core.signFrom = core.view',
+        'core.signFrom = BUG ? finalView(core) + 1 : core.view',
+      ),
+    ],
+    wish: { fault: 'loseStore', kind: 'long' },
+  },
+  {
+    name: 'proposed-record-not-taken-up',
+    summary: 'a record that a lost proposal brought is no work, although others announce it',
+    patches: [never('node/replica/executor.ts', 'mempool.proposedOnly.has(digest)')],
+    wish: { kind: 'sparse' },
+  },
+  {
+    name: 'straggler-helped-once',
+    summary: 'an idle validator takes every repeated Nullify for one that it has just answered',
+    patches: [
+      change('consensus/state.ts', '&& elapsedAt(core, now)', '&& (BUG ? core.elapsed : elapsedAt(core, now))'),
+    ],
+    wish: { kind: 'sparse' },
   },
 ]

@@ -1,6 +1,6 @@
 // Performs the faults of a scenario at their times, and ends all of them at once.
 import { leaderOf, quorumOf } from '../../../proto/chain.ts'
-import type { Fault, Scenario } from './scenario.ts'
+import { type Fault, losersOf, type Scenario } from './scenario.ts'
 import type { Validator, World } from './validator.ts'
 
 const retryMs = 7
@@ -34,6 +34,11 @@ export class FaultInjector {
     this.#world.scheduler.after(ms, undefined, () => {
       if (!this.#isOver) run()
     })
+  }
+
+  #when(isDue: () => boolean, run: () => void): void {
+    if (isDue()) run()
+    else this.#later(retryMs, () => this.#when(isDue, run))
   }
 
   #begin(fault: Fault): void {
@@ -73,10 +78,14 @@ export class FaultInjector {
         validator.jumpClock(fault.ms)
         break
       }
+      case 'vanish':
+        this.#vanish(validators[fault.node]!, fault.lastsMs)
+        break
       case 'loseStore': {
         const validator = validators[fault.node]!
         const backup = fault.isEmpty ? undefined : validator.backup()
-        this.#later(fault.lastsMs / 2, () => this.#loseStore(fault, validator, backup))
+        const lose = (): void => this.#loseStore(fault, validator, backup)
+        this.#later(fault.lastsMs / 2, () => this.#when(() => this.#isRemembered(validator), lose))
       }
     }
   }
@@ -108,19 +117,12 @@ export class FaultInjector {
     this.#later(halfMs, () => this.#followLeader(times - 1))
   }
 
-  /** Waits until others remember what the validator signed last: the protocol can only find out a loss that somebody knows of. */
   #loseStore(
     fault: Extract<Fault, { type: 'loseStore' }>,
     validator: Validator,
     backup: ReturnType<Validator['backup']>,
   ): void {
-    if (!validator.life || !this.#isRemembered(validator)) {
-      this.#later(retryMs, () => this.#loseStore(fault, validator, backup))
-      return
-    }
-    validator.crash(true)
-    validator.replaceStore(backup)
-    this.#lost.add(validator)
+    this.#replaceStore(validator, backup)
     if (fault.rejoins) this.#toRejoin.add(validator)
     const { random } = this.#world.scheduler
     this.#later(random.pick([5, 50, 500]), () => validator.start())
@@ -129,15 +131,46 @@ export class FaultInjector {
     if (fault.rejoins) this.#later(fault.lastsMs / 2, () => void this.#rejoin(validator))
   }
 
+  #replaceStore(validator: Validator, backup?: ReturnType<Validator['backup']>): void {
+    validator.crash(true)
+    validator.replaceStore(backup)
+    this.#lost.add(validator)
+  }
+
+  #vanish(validator: Validator, unheardMs: number): void {
+    const isKnown = (): boolean => validator.lastSigned.view > 0 && this.#isRemembered(validator)
+    this.#when(isKnown, () => {
+      const outgoing = this.#linksOf(validator).filter(([from]) => from === validator)
+      this.#later(unheardMs, () => this.#replaceMachine(validator))
+      this.#cut(outgoing, unheardMs)
+    })
+  }
+
+  /** Lets it rejoin once another validator has a later block, without waiting for its own catch-up. */
+  #replaceMachine(validator: Validator): void {
+    this.#replaceStore(validator)
+    const { view } = validator.lastSigned
+    const isPassed = (): boolean => this.#world.validators.some(({ finalView }) => finalView > view)
+    const isSuspended = (): boolean => validator.signing === 'suspended'
+    this.#when(isPassed, () => {
+      validator.start()
+      this.#when(isSuspended, () => {
+        this.#toRejoin.add(validator)
+        void this.#rejoin(validator)
+      })
+    })
+  }
+
+  /** Returns whether it runs, and others remember what it signed last. The protocol can only find out a loss that somebody knows of. */
   #isRemembered(validator: Validator): boolean {
+    if (!validator.life) return false
     const { validators } = this.#world
-    const { byzantine, faults } = this.#scenario
+    const losers = losersOf(this.#scenario)
     const last = validator.lastSigned
     if (last.view === 0) return true
     let count = 0
     for (const other of validators) {
-      const mayForget = faults.some(fault => fault.type === 'loseStore' && fault.node === other.index)
-      if (byzantine[other.index] || mayForget) continue
+      if (this.#scenario.byzantine[other.index] || losers.includes(other.index)) continue
       if (other.remembers(validator, last)) count++
     }
     return count > validators.length - quorumOf(validators.length)

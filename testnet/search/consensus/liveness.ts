@@ -1,7 +1,7 @@
 // I9: once all faults are over, with a quorum up, a new record is final everywhere within the time of (faulty leaders in a row + 2) views. A view
 // may take the longest timeout that the faults have left a validator with (rule 10). The allowance on top is for what takes time without being anybody's fault.
 import { faultsTolerated } from '../../../proto/chain.ts'
-import { isTangled, type Scenario } from './scenario.ts'
+import { isTangled, losersOf, type Scenario } from './scenario.ts'
 
 /** Announcements and fetches pause for up to so long while nothing helps, and give up a silent peer after that. */
 const allowanceMs = 3_000
@@ -19,9 +19,8 @@ export function faultyLeaders({
   twins,
 }: Scenario): Set<number> {
   const faulty = new Set([...Object.keys(byzantine), ...Object.keys(wrongFrom)].map(Number))
-  for (const node of [...deadAtEnd, ...(twins?.of ?? [])]) faulty.add(node)
+  for (const node of [...deadAtEnd, ...losersOf({ faults }), ...(twins?.of ?? [])]) faulty.add(node)
   for (const [node, skew] of skewMs.entries()) if (Math.abs(skew) > timing.driftMs) faulty.add(node)
-  for (const fault of faults) if (fault.type === 'loseStore') faulty.add(fault.node)
   return faulty
 }
 

@@ -24,6 +24,8 @@ export type Fault = { readonly at: number; readonly lastsMs: number } & (
   | { readonly type: 'jumpClock'; readonly node: number; readonly ms: number }
   /** The store becomes an old copy of itself, or empty. An operator lets the node rejoin at the end of the fault, or never. */
   | { readonly type: 'loseStore'; readonly node: number; readonly isEmpty: boolean; readonly rejoins: boolean }
+  /** Nobody hears the node while this lasts, and then its store is gone. It rejoins once a later block is final. */
+  | { readonly type: 'vanish'; readonly node: number }
 )
 
 /** A bank's next record, and which validators get it from the bank. */
@@ -80,6 +82,20 @@ export interface Scenario {
 
 export const isTangled = ({ submissions }: Scenario): boolean => submissions.some(({ tangle }) => tangle)
 
+/** Returns the validators that lose their stores. */
+export const losersOf = ({ faults }: Pick<Scenario, 'faults'>): number[] =>
+  faults.flatMap(fault => (fault.type === 'loseStore' || fault.type === 'vanish' ? fault.node : []))
+
+/** Returns by how many milliseconds a block's time may be ahead of the true one: the fastest clock, and twice the drift limit. */
+export const leadMsOf = ({ skewMs, faults, timing }: Scenario): number =>
+  faults.reduce(
+    (sum, fault) => sum + (fault.type === 'jumpClock' ? Math.max(0, fault.ms) : 0),
+    Math.max(0, ...skewMs) + 2 * timing.driftMs,
+  )
+
+/** Faults that may hit any number of validators. */
+type Passing = Exclude<Fault['type'], 'loseStore' | 'vanish'>
+
 /** What a caller may fix; all else follows from the seed. */
 export interface Wish {
   readonly validators?: number | undefined
@@ -88,29 +104,75 @@ export interface Wish {
   /** How many are adversaries; more than f are beyond what the protocol tolerates. */
   readonly byzantine?: number | undefined
   /** Prefer this fault, without adversaries. */
-  readonly fault?: Fault['type'] | undefined
+  readonly fault?: Passing | 'loseStore' | undefined
   readonly banksRepeat?: boolean | undefined
   /** The execution of one validator goes wrong. */
   readonly isWrong?: boolean | undefined
   /** Every message takes between half a view timeout and three, for good. */
   readonly isSlow?: boolean | undefined
-  /** Has a sieve whatever the seed. */
-  readonly isSieved?: boolean | undefined
+  /** In place of the one that belongs to the seed. */
+  readonly kind?: keyof typeof kinds | undefined
 }
 
 const driftMs = 500
 
-/** From this seed on, schedules have a sieve. */
-const sievedFrom = 1_000_000
+/** Kinds of schedules. They take turns, each for a million seeds. */
+const kinds = { plain: drawPlain, sieved: drawSieved, long: drawLong, sparse: drawSparse }
 
 /** Draws the scenario of a seed. */
 export function drawScenario(seed: number, wish: Wish = {}): Scenario {
-  if (seed < sievedFrom && !wish.isSieved) return drawPlain(seed, wish)
-  return withSieve(new Random(seed).fork(7), drawPlain(seed, { ...wish, isSlow: false }))
+  const all = Object.values(kinds)
+  const draw = wish.kind ? kinds[wish.kind] : all[Math.floor(seed / 1_000_000) % all.length]!
+  return draw(seed, wish)
 }
 
-/** Adds a sieve, more work, and quick restarts in place of most other faults, so that the chain grows while little of it is final. */
-function withSieve(random: Random, plain: Scenario): Scenario {
+const leftAlone = ({ timing }: Scenario) => ({ isLeftAlone: true, timing: { ...timing, idleMs: 3_600_000 } })
+
+/** Draws a few records that only one validator gets each, and a sieve for votes. No later work comes to their help. */
+function drawSparse(seed: number, wish: Wish): Scenario {
+  const random = new Random(seed).fork(9)
+  const sieved = drawSieved(seed, wish)
+  const submissions = Array.from({ length: random.between(1, banks) }, (_, bank) => ({
+    at: random.between(1, sieved.healMs / 2),
+    bank,
+    nodes: [random.below(sieved.validators)],
+    gossips: false,
+  }))
+  const sieve = { ...sieved.sieve!, notarize: random.pick([0, 0.5, 0.9]), finalize: random.pick([0, 0.5]) }
+  return { ...sieved, ...leftAlone(sieved), sieve, submissions }
+}
+
+/**
+ * Draws a chain that is too long to be fetched at once, and in which each validator leads many times. Unless the wish
+ * names its faulty validators, most of them propose invalid blocks or lose their stores.
+ */
+function drawLong(seed: number, wish: Wish): Scenario {
+  const random = new Random(seed).fork(8)
+  const theme = random.pick<Wish>([{}, { adversaries: ['invalid-proposer'] }, { fault: 'loseStore' }])
+  const plain = drawPlain(seed, { ...(wish.fault || wish.isWrong ? {} : theme), isSlow: false, ...wish })
+  const stretch = 4
+  const healMs = stretch * plain.healMs
+  const faults = plain.faults.map((fault): Fault => {
+    const at = stretch * fault.at
+    if (fault.type !== 'loseStore' || random.chance(0.3)) return { ...fault, at }
+    return { type: 'vanish', at, lastsMs: random.below(healMs / 2), node: fault.node }
+  })
+  const nodes = [...Array(plain.validators).keys()]
+  const count = random.between(40, 100)
+  const work = Array.from({ length: count }, (_, at) => ({
+    at: Math.floor(((at + 1) * healMs) / (count + 1)),
+    bank: 2,
+    nodes,
+    gossips: false,
+  }))
+  const others = plain.submissions.map(one => ({ ...one, bank: one.bank % 2 }))
+  return { ...plain, healMs, faults, submissions: [...work, ...others] }
+}
+
+/** Draws a sieve, more work, and quick restarts in place of most other faults, so that the chain grows while little of it is final. */
+function drawSieved(seed: number, wish: Wish): Scenario {
+  const random = new Random(seed).fork(7)
+  const plain = drawPlain(seed, { ...wish, isSlow: false })
   const { validators, healMs } = plain
   const sieve = {
     proposal: random.pick([0, 0.15, 0.3]),
@@ -129,7 +191,7 @@ function withSieve(random: Random, plain: Scenario): Scenario {
   // of a bank without other records, whose turn they would have to await
   const work = drawSubmissions(random, validators, healMs).map(one => ({ ...one, bank: 2, nodes: everybody }))
   const others = plain.submissions.map(one => ({ ...one, bank: one.bank % 2 }))
-  const alone = random.chance(0.5) && { isLeftAlone: true, timing: { ...plain.timing, idleMs: 3_600_000 } }
+  const alone = random.chance(0.5) && leftAlone(plain)
   return { ...plain, ...alone, sieve, faults: [...kept, ...restarts], submissions: [...work, ...others] }
 }
 
@@ -197,7 +259,7 @@ function drawRoles(random: Random, validators: number, wish: Wish): Roles {
   return { byzantine, deadAtEnd, wrongFrom, skewMs, losesStore }
 }
 
-const faultTypes: readonly Exclude<Fault['type'], 'loseStore'>[] = [
+const faultTypes: readonly Passing[] = [
   'crash',
   'crash',
   'crashAtStep',
@@ -216,7 +278,7 @@ function drawFaults(
   validators: number,
   until: number,
   losesStore: readonly number[],
-  wished: Fault['type'] | undefined,
+  wished: Wish['fault'],
 ): Fault[] {
   const faults: Fault[] = losesStore.map(node => {
     // it waits until others remember what the validator signed last
@@ -231,7 +293,7 @@ function drawFaults(
   return faults.sort((a, b) => a.at - b.at)
 }
 
-function drawFault(random: Random, type: Exclude<Fault['type'], 'loseStore'>, at: number, validators: number): Fault {
+function drawFault(random: Random, type: Passing, at: number, validators: number): Fault {
   const when = { at, lastsMs: random.pick([50, 300, 1000, 2000]) }
   const shuffled = random.shuffle([...Array(validators).keys()])
   const [node = 0, other = 0] = shuffled

@@ -91,13 +91,13 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'body-not-persisted': [1, 'I9'],
   'state-ahead-of-journal': [50, 'bug'],
   'gaps-not-checked': [27, 'I9'],
-  'parent-not-checked': [63, 'I9'],
+  'parent-not-checked': [3, 'I1'],
   'outcome-not-compared': [1, 'I5'],
   'nullify-and-finalize': [1, 'I7'],
   'notarize-twice': [8, 'I7'],
   'held-votes-not-asked': [42, 'I7'],
   'nullify-without-repeat': [2, 'I9'],
-  'late-notarization-ignored': [18, 'I9'],
+  'late-notarization-ignored': [19, 'I9'],
   'timeout-fixed': [1, 'I9'],
   'fetch-pinned': [86, 'I9'],
   'records-not-announced': [4, 'I9'],
@@ -111,6 +111,14 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'empty-proposal-before-commit': [551, 'bug'],
   'unfinished-block-no-work': [1_000_006, 'I9'],
   'straggler-not-helped': [1_000_151, 'I9'],
+  'height-not-checked': [11, 'bug'],
+  'time-stands-still': [24, 'I1'],
+  'network-not-checked': [7, 'I1'],
+  'future-block-accepted': [3, 'I1'],
+  'rejoins-at-once': [71, 'I7'],
+  'rejoins-from-tip': [18, 'I7'],
+  'proposed-record-not-taken-up': [1714, 'I9'],
+  'straggler-helped-once': [194, 'I9'],
 }
 
 describe('planted bugs are found', () => {
@@ -119,11 +127,10 @@ describe('planted bugs are found', () => {
   })
 
   test.for(Object.entries(found))('%s', async ([bug, [seed, rule]]) => {
-    expect((await run(seed, { bug })).violations[0]?.invariant).toBe(rule)
-  })
-
-  test('and without them these seeds break no rule', async () => {
-    expect(await broken([...new Set(Object.values(found).map(([seed]) => seed))])).toEqual([])
+    const { violations, scenario } = await run(seed, { bug })
+    expect(violations[0]?.invariant).toBe(rule)
+    // a bug may ask for another schedule than the seed's own
+    expect((await play(seed, scenario!)).violations).toEqual([])
   })
 })
 

@@ -3,18 +3,19 @@
 import { createAgreement } from '../../../consensus/invariants/agreement.ts'
 import type { Invariant, Observed, Violation } from '../../../consensus/invariants/invariant.ts'
 import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
+import { createValidity } from '../../../consensus/invariants/validity.ts'
 import { createVotes } from '../../../consensus/invariants/votes.ts'
 import type { CoreEvent, Message } from '../../../consensus/types.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
 import { injectedOf } from '../../network/byzantine/injected.ts'
-import { Scheduler } from '../../simulated/scheduler.ts'
+import { epochMs, Scheduler } from '../../simulated/scheduler.ts'
 import { FaultInjector } from './faults.ts'
 import { Links } from './links.ts'
 import { boundOf, HealingTimeouts } from './liveness.ts'
 import { Bank, banks, genesisOf, revocationOf } from './network.ts'
-import { isTangled, type Scenario } from './scenario.ts'
+import { isTangled, leadMsOf, type Scenario } from './scenario.ts'
 import { Sieve } from './sieve.ts'
 import { Validator, viewOf, type World } from './validator.ts'
 import { Words } from './words.ts'
@@ -52,7 +53,7 @@ class Schedule implements World {
   readonly #seed: number
   readonly #scenario: Scenario
   readonly #print: Print | undefined
-  readonly #invariants: readonly Invariant[] = [createAgreement(), createOutcomes(), createVotes()]
+  readonly #invariants: readonly Invariant[]
   readonly #violations: Violation[] = []
   readonly #words = new Words()
   readonly #faults: FaultInjector
@@ -71,6 +72,8 @@ class Schedule implements World {
       proposalRecords: scenario.twins && 1,
       ...scenario.bankEnds,
     })
+    const validity = createValidity(genesisHash(this.genesis), at => epochMs + at + leadMsOf(scenario))
+    this.#invariants = [createAgreement(), validity, createOutcomes(), createVotes()]
     const all = [...Array(scenario.validators).keys()]
     const conspiracy = new WeakMap()
     const liars = Object.keys(scenario.byzantine).map(Number)

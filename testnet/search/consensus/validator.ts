@@ -259,6 +259,10 @@ export class Validator implements End {
     return this.replica?.core.view ?? 0
   }
 
+  get finalView(): number {
+    return this.replica?.executor.tip.block.header.view ?? 0
+  }
+
   get height(): number {
     return this.#height
   }
