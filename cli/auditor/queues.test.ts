@@ -11,6 +11,7 @@ import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
+import { MoneyStore } from './money-store.ts'
 
 let world: AuditorWorld
 let first: Auditor
@@ -23,7 +24,7 @@ beforeEach(async () => {
   first = await world.auditor({ trust: { w0: 6 } }, kept(store))
   user = await world.user(12)
 })
-afterEach(() => world.close())
+afterEach(() => world.close().finally(() => vi.restoreAllMocks()))
 
 const lastAnswer = async (auditor: Auditor, digest: string): Promise<string> =>
   said((await auditor.authorization(digest))!)
@@ -167,4 +168,20 @@ it('a lost block is booked once if the copy closes the very same', async () => {
   await flushed
   await until(async () => (await auditor.context.store.lostBlocks()).length === 0)
   expect(booked.mock.calls.map(([, { number }]) => number)).toEqual([1, 2])
+})
+
+it('a recovery takes no open block for decided because the one before is still noted as lost', async () => {
+  await world.buy(first, user, user.tokens.slice(0, 1))
+  await first.queues.flush()
+  for (const validator of world.net.validators) validator.script = frame => frame.type === 'submit'
+  const { digest } = await world.buy(first, user, user.tokens.slice(1, 7))
+  // as if a copy had closed the very same block as its lost store, and had crashed on closing the next
+  const rows = first.context.store
+  await rows.write([rows.putLostBlock(user.key, 1, rows.block(user.key, 1)!.record.digest)])
+  await first.close()
+  for (const validator of world.net.validators) validator.script = undefined
+  const booked = vi.spyOn(MoneyStore.prototype, 'putOpenRedemption')
+  const auditor = await recoverWith(store)
+  expect(await lastAnswer(auditor, digest)).toBe('approved')
+  expect(booked.mock.calls.map(([, { number }]) => number)).toEqual([2])
 })

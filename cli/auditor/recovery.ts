@@ -107,7 +107,8 @@ function openBlocksBefore({ store }: Context, lost: readonly LostBlock[]): LostB
   return [...new Set(lost.map(({ user }) => user))].flatMap(user => {
     const number = (store.user(user)?.last.number ?? 0) + 1
     const open = store.block(user, number)
-    return open && !names.has(`${user} ${number}`) ? [{ user, number, digest: open.record.digest }] : []
+    const isFollowed = names.has(`${user} ${number + 1}`) && !names.has(`${user} ${number}`)
+    return open && isFollowed ? [{ user, number, digest: open.record.digest }] : []
   })
 }
 
