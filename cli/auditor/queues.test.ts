@@ -5,9 +5,10 @@ import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { decodeRecord } from '../../proto/records.ts'
-import { signStatement } from '../../proto/statements.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { statementToText } from '../shared/authorization.ts'
 import { auditBooks } from '../testing/audit.ts'
-import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
+import { AuditorWorld, type Bought, said, type TestUser } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
@@ -85,13 +86,42 @@ it('a flush waits for a lost block that is being taken up', async () => {
   expect(auditor.queues.state(user.key)).toMatchObject({ last: { number: 2 }, queuedTokens: 0 })
 })
 
-it('a payment that an old copy holds stays approved if the bank has paid for it since', async () => {
+/** Makes a copy that holds a payment. Then the payment is approved, and its deadline passes. */
+async function approvedAfterCopy(): Promise<{ held: Bought; copy: Database }> {
   await closeBlock()
-  const held = await world.buy(first, user, user.tokens.slice(6, 11))
+  const held = await world.buy(first, user, user.tokens.slice(6, 11), { details: { deadline: Date.now() + 60_000 } })
   const copy = store.snapshot()
   world.net.ledger.release()
   expect([held.said, await lastAnswer(first, held.digest)]).toEqual(['pending', 'approved'])
   await first.outbox.settled()
+  const { now } = Date
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + 60_001)
+  return { held, copy }
+}
+
+it('an unchecked copy does not contradict the approval of a payment that it holds, and pays for it', async () => {
+  const url = world.urlOf('bank')
+  world.address('bank', 'http://127.0.0.1:9')
+  const { held, copy } = await approvedAfterCopy()
+  const approval = (await first.authorization(held.digest))!
+  await first.close()
+  first = await world.auditorAt(first.home, kept(copy))
+  expect(await lastAnswer(first, held.digest)).toBe('declined store_lost')
+  await expect(first.storeCheck.hear('vendor-1', statementToText(approval))).rejects.toMatchObject({ code: 'stopped' })
+
+  world.address('bank', url)
+  const auditor = await recoverWith(copy)
+  const shown = { authorization: statementToJson(approval), transfer: undefined }
+  await auditor.intake.present({ ...world.presented(user, held.payment), shown }, world.vendor.certificate)
+  await auditor.flush()
+  const { settlements, redemptions } = await auditBooks(auditor)
+  expect(settlements.find(({ payload }) => payload === held.digest)).toMatchObject({ worth: '5', state: 'paid' })
+  // its user may have spent the tokens again
+  expect(redemptions.map(({ amount }) => amount)).toEqual(['6'])
+})
+
+it('a payment that an old copy holds stays approved if the bank has paid for it since', async () => {
+  const { held, copy } = await approvedAfterCopy()
   const auditor = await recoverWith(copy)
   expect(await lastAnswer(auditor, held.digest)).toBe('approved')
   await auditor.flush()

@@ -10,11 +10,12 @@ import { decodeHeader } from '../../proto/chain.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import type { SignedRecord, TokenBlock } from '../../proto/records.ts'
+import { storeLost } from '../../proto/statements.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { checkAgainstLedger } from '../shared/sequence.ts'
 import { timerMsUntil } from '../shared/timers.ts'
-import type { Authorizations } from './authorizations.ts'
+import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
 import { type Debtor, mustWait } from './credit.ts'
 import { type BankExposure, noWorth } from './exposure.ts'
@@ -252,7 +253,7 @@ export class Queues {
       case 'drop':
         return { operations: [store.dropOpenPayment(user.name, effect.payment.sequence)] }
       case 'answer':
-        return this.#parts.authorizations.rule(effect.digest, { ...effect.answer, notBefore })
+        return this.#parts.authorizations.rule(effect.digest, { ...this.#safeAnswer(effect), notBefore })
       case 'settle':
         return this.#parts.settling.settle(effect.payment)
       case 'submit': {
@@ -272,6 +273,17 @@ export class Queues {
       case 'full':
         return { operations: [] }
     }
+  }
+
+  /**
+   * Declines a held payment as `store_lost` while the store may be an old copy. A lost store may have approved it, and
+   * any other reason would be evidence beside that approval.
+   */
+  #safeAnswer({ digest, answer }: Effect<TakenPayment> & { type: 'answer' }): AuthorizationParts {
+    const { store, uncheckedUpTo } = this.#context
+    if (uncheckedUpTo === 0 || answer.answer !== 'declined' || answer.block !== undefined) return answer
+    const held = store.payments.presented(digest)
+    return held && held.payment.time <= uncheckedUpTo ? { ...answer, reason: storeLost } : answer
   }
 
   #wakeIdle(user: User): void {
