@@ -215,3 +215,31 @@ it('a recovery takes no open block for decided because the one before is still n
   expect(await lastAnswer(auditor, digest)).toBe('approved')
   expect(booked.mock.calls.map(([, { number }]) => number)).toEqual([2])
 })
+
+it('a vendor is paid without asking for a payment that an old copy holds and a lost block has consumed', async () => {
+  const vendor = await world.identify('vendor', 'no-account-yet')
+  await closeBlock()
+  const { digest } = await world.buy(first, user, user.tokens.slice(6), { vendor })
+  const copy = store.snapshot()
+  world.net.ledger.release()
+  await lastAnswer(first, digest)
+  const auditor = await recoverWith(copy)
+  expect(auditor.outbox.openTransfers()).toMatchObject([{ payload: digest, vendorName: 'no-account-yet' }])
+})
+
+it('a user gets no credit while a lost block is being taken up, and its queue counts once afterwards', async () => {
+  await closeBlock()
+  const auditor = await recoverWith(createMemoryDatabase())
+  await world.buy(auditor, user, user.tokens.slice(6, 7))
+  const { promise: meanwhile, resolve } = withResolvers<{ bought: Promise<Bought> }>()
+  const { store } = auditor.context
+  const openPayments = store.openPayments.bind(store)
+  vi.spyOn(store, 'openPayments').mockImplementationOnce(name => {
+    resolve({ bought: world.buy(auditor, user, user.tokens.slice(7)) })
+    return openPayments(name)
+  })
+  world.net.ledger.release()
+  await expect((await meanwhile).bought).rejects.toMatchObject({ code: 'rate_limited' })
+  await auditor.flush()
+  expect(auditor.banks.of('bank').atRisk).toBe(0n)
+})

@@ -7,6 +7,7 @@ import { seedOfName } from '../../node/testing/client.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
 import { signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
@@ -295,6 +296,39 @@ it('gives a user nothing back for a payment that a lost store may have approved'
   await auditor.flush()
   expect((await auditBooks(auditor)).redemptions).toMatchObject([{ amount: '1', state: 'redeemed' }])
   expect(world.bank.account(user.key).balance).toBe(0n)
+})
+
+it('keeps a declined payment in the books of a thief’s block if that has consumed none of its tokens', async () => {
+  const { auditor } = await afterTheft({}, (world, user) =>
+    decideBlock(world.net.ledger, user.identity.key, [world.pay(user, user.tokens.map(altered))], true),
+  )
+  expect((await auditor.blockBooks().next()).value.books).toMatchObject({ payments: 1, invalid: 2 })
+})
+
+it('takes an unknown transfer of a revoked key for a loss only if its own bank has paid it', async () => {
+  const world = await startWorld()
+  const listed = vi.spyOn(await world.addBank('bank-2'), 'transfersOf')
+  listed.mockRejectedValue(new MupibError('rate_limited', 'later'))
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({}, store)
+  const user = await world.user(2)
+  const { digest } = await world.buy(robbed, user, user.tokens)
+  const { statement } = robbed.context.money.settlement(digest)!.transfer!
+  await robbed.close()
+  const home = await rekey(world, robbed.home)
+  const stolen = (bank: string) => signStatement({ ...statement, bank, payload: 'ab'.repeat(32) }, robbed.home.key)
+  const known = signStatement({ ...statement, bank: 'bank-2', signer: home.fingerprint }, home.key)
+
+  const auditor = await world.auditorAt(home, store)
+  world.onClose(() => auditor.close())
+  const lookedUp = vi.spyOn(auditor.context.store.payments, 'authorization')
+  listed.mockResolvedValue([stolen('bank-2'), known])
+  await until(() => lookedUp.mock.calls.length > 0)
+  await auditor.close()
+  expect(auditor.context.hasFailed).toBe(false)
+
+  vi.spyOn(world.bank, 'transfersOf').mockResolvedValue([stolen('bank')])
+  await expect(world.auditorAt(home, store)).rejects.toMatchObject({ code: 'store_behind' })
 })
 
 it('stops at a backdated block with an unsigned payment, which no lost store of its own can have made', async () => {
