@@ -9,6 +9,7 @@ import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { signedCall } from '../shared/http.ts'
@@ -17,7 +18,7 @@ import { presentedToJson } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
-import { endMember, openAccount } from '../testing/bank.ts'
+import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
 import { altered, keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import { verifyFile } from '../verify/verify.ts'
@@ -516,6 +517,39 @@ describe('money', () => {
     await outbox.settled()
     // too many are refused before they get here, and then come one by one
     expect(Math.max(...redeem.mock.calls.map(([answers]) => answers.length))).toBeGreaterThan(1)
+  })
+
+  it('is redeemed in parts that fit into a request, however large the blocks are', async () => {
+    await started()
+    const auditor = await open({ withholding: 10_000 })
+    const { outbox, queues, context } = auditor
+    const redeem = vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('rate_limited', 'later'))
+    const user = await world.user(1)
+    await world.buy(auditor, user, user.tokens)
+    await queues.flush()
+    await outbox.settled()
+    const small = auditor.blockAnswer(user.key, 1)!
+    const answer = { ...small.answer, transactionLeaves: Array(100).fill(new Uint8Array(11_000)) }
+    vi.spyOn(context.store, 'blockAnswer').mockReturnValue({ ...small, answer })
+    const [redemption] = outbox.openRedemptions()
+    for (let more = 0; more < 3; more++) outbox.addRedemption(outbox.next('redemption'), redemption!)
+    await outbox.settled()
+    expect(redeem.mock.lastCall![0].length).toBe(2)
+  })
+
+  it('is ordered again once after a key of the bank is revoked, though the bank has not started again', async () => {
+    await started()
+    const auditor = await open()
+    const user = await world.user(1)
+    await world.buy(auditor, user, user.tokens)
+    await auditor.flush()
+    const redeem = vi.spyOn(world.bank, 'redeem')
+    const { certificate } = await identify(world.net, 'bank', 'bank', keyOf('stolen key'))
+    admit(world.net, certificate, 1n)
+    revoke(world.net, certificate.facts.fingerprint)
+    await until(() => auditor.home.members.isRevoked(certificate.facts.fingerprint))
+    for (const _ of ['first', 'again']) await auditor.flush()
+    expect(redeem).toHaveBeenCalledOnce()
   })
 
   it('stays due over several starts while the bank is away', async () => {
