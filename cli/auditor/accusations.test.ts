@@ -275,6 +275,12 @@ describe('an auditor', () => {
       return { ...kept, payment: forged(kept.payment, world.net.ledger.network) }
     })
     expect(await newlyFound(() => serve(auditor), second)).toEqual([])
+    // nor is another payment under the genuine signature
+    lying.mockImplementation((...asked) => {
+      const kept = payload.apply(auditor.intake, asked)
+      return { ...kept, payment: { ...kept.payment, time: kept.payment.time + 1 } }
+    })
+    expect(await newlyFound(async () => {}, second)).toEqual([])
     // an auditor that lacks a payment is asked for the others, and for that one again next time
     lying.mockClear().mockImplementation(() => {
       throw new MupibError('not_found', 'not here')

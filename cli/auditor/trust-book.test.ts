@@ -36,6 +36,10 @@ it('keeps only so many users in memory, however many keys another auditor invent
   // neither a refused block counts, nor one that does not follow from the last
   expect(book.take(next(1, 'gap')).operations).toEqual([])
   expect(() => book.take(next(0))).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
+  // a validator can change the order of a block's records, and none of them comes again
+  book.take({ verdict: { user: { key: keyOf(7), sequence: 3, gammaBefore: 2, gammaAfter: 5 } } } as VerifiedAnswer)
+  book.take(next(1))
+  expect(book.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 3, gamma: 5 })
 })
 
 it('gives no credit after a start while it does not know the W that follows from its last block', async () => {
