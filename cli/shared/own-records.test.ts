@@ -1,5 +1,5 @@
 // Records whose predecessor is refused or unanswered, while their own answers are on their way.
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { connectLedger } from '../../node/client/client.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
@@ -150,4 +150,29 @@ it('voids no record at a recovery that the proved last one descends from', async
     }
   await expect(records.resume(true)).rejects.toMatchObject({ code: 'unreachable' })
   expect(voided).toEqual([])
+})
+
+it('keeps a record open at a recovery if the ledger may still take it, also if validators are behind', async () => {
+  const { net, client, store, records, voided, append } = await openRecords()
+  const soon = Date.now() + 60_000
+  const [first, second] = [await append(soon), await append(soon)]
+  net.ledger.take(store.record('publication', 1)!.bytes)
+  await records.resume(true)
+  expect(voided).toEqual([])
+  await records.submit('publication', 1)
+  await records.resume(true)
+  vi.spyOn(client, 'sequenceHead').mockResolvedValue(emptySequence.decided)
+  await records.resume(true)
+  expect([records.sequence('publication'), voided]).toEqual([{ decided: first, open: [second] }, []])
+})
+
+it('books the open records that the ledger has at a recovery, and voids only the others', async () => {
+  const { net, store, records, voided, append } = await openRecords()
+  const soon = Date.now() + 60_000
+  const { digest } = await append(soon)
+  await append(soon)
+  const other = signRecord({ ...store.record('publication', 2)!.record, expiry: soon + 1 }, keyOf('bank'))
+  for (const { bytes } of [store.record('publication', 1)!, other]) net.ledger.take(bytes)
+  await records.resume(true)
+  expect([store.answer('publication', 1)?.digest, voided]).toEqual([digest, [[2]]])
 })
