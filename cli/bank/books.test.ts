@@ -484,6 +484,15 @@ describe('tokens that expire unspent', () => {
     expect((await bank.books()).check.holds).toBe(true)
   })
 
+  it('are no income while they are unpublished, since their order may yet be refunded', async () => {
+    const { key } = await user(2, 0)
+    const { publication } = await bank.issue({ holder: key.publicKey, count: 2 })
+    const expireAll = () => bank.expireDue(Number.MAX_SAFE_INTEGER)
+    expect(await expireAll()).not.toContain(publication)
+    await bank.publish()
+    expect(await expireAll()).toContain(publication)
+  })
+
   it('are booked by a timer, and at the start', async () => {
     const short = { lifetime: { payByMs: 400, settlementMs: 1 }, redemptionMs: 0 }
     const home = openBankHome(folder)

@@ -109,6 +109,24 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
   expect(await bank.books()).toMatchObject({ own: { escrow: 0n }, check: { holds: true } })
 })
 
+it('pays a lost channel only with its own client’s money, and takes up none that it has not signed', async () => {
+  const client = userKey('short of money')
+  await openAccount(bank, net, 'user', 'short-of-money', 10, client)
+  const takeUp = vi.spyOn(Channels.prototype, 'takeUp')
+  onTestFinished(() => takeUp.mockRestore())
+  const lost = agree(client)
+  carryElsewhere(lost)
+  await eventually(() => expect(bank.channels.show(lost.channel).status?.state).toBe('open'), 5_000, 5)
+  const before = balance(shop)
+  await bank.channels.close(lost.channel, lost.byVendor(2))
+  expect([balance(client), balance(shop) - before]).toEqual([4n, 6n])
+  expect(await bank.books()).toMatchObject({ own: { escrow: 0n }, check: { holds: true } })
+
+  // only more than f faulty validators could certify this one
+  const unsigned = { ...lost, signatures: { ...lost.signatures, bank: new Uint8Array(64) } }
+  expect((takeUp.mock.contexts[0] as Channels).takeUp(lost.channel, unsigned)).toBeUndefined()
+})
+
 it('redeems and takes back tokens of the lost store, paid for by who had bought them', async () => {
   const store = path.join(folder, 'store')
   await openAccount(bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))
