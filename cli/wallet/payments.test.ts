@@ -377,6 +377,13 @@ describe('a wallet whose folder is an old copy', () => {
     expect(old.balance()).toMatchObject({ returning: 0, open: 0, totals: { returned: 7, lost: 3 } })
   })
 
+  it('pays no more once its bank has refused a return for a used token (U5)', async () => {
+    const old = await oldCopy(wallet => wallet.returnTokens(3))
+    vi.spyOn(worlds[0]!.bank, 'tokenStates').mockRejectedValueOnce(new MupibError('timeout', 'too slow'))
+    expect(await old.returnTokens(1)).toMatchObject([{ entry: { refunded: 0 } }])
+    await expect(old.pay(newspaper('kiosk', 8n))).rejects.toMatchObject({ fields: { unchecked: 9 } })
+  })
+
   it('leaves tokens in the auditor’s queue out of such a return', async () => {
     const old = await oldCopy(async wallet => {
       await wallet.returnTokens(1)
