@@ -1046,6 +1046,19 @@ describe('a channel of a wallet', () => {
     expect(fs.readFileSync(`${file}.got`)).toEqual(fs.readFileSync(file))
   })
 
+  it('fetches a piece again that was written but could not be synced', async () => {
+    const pair = await Pair.start({ channels: { ...channelTerms, file: 'certificate.pem', chunkBytes: 4 } })
+    await pair.open(1)
+    const out = `${pair.dir}/copy.pem`
+    const handle = await fs.promises.open(out, 'w')
+    await handle.close()
+    vi.spyOn(Object.getPrototypeOf(handle), 'datasync').mockRejectedValueOnce(new Error('power loss'))
+    await expect(pair.pay(1, { out })).rejects.toThrow('power loss')
+    fs.truncateSync(out)
+    await pair.pay(1, { out })
+    expect(fs.readFileSync(out, 'utf8')).toBe('----')
+  })
+
   it('waits for pieces that were paid for as long as they come, and takes no empty one', async () => {
     const pair = await Pair.start({ channels: { ...channelTerms, file: 'certificate.pem', chunkBytes: 4 } })
     await pair.open(3)
@@ -1154,6 +1167,7 @@ describe('a channel of a wallet', () => {
     const { isAdmitted } = createHost.mock.lastCall![0]
     const client = p2p.peerIdFromPublicKey(openWalletHome(pair.dir).key.publicKey)
     expect(isAdmitted(client)).toBe('user')
+    expect(isAdmitted(p2p.peerIdFromPublicKey(keyOf('stranger').publicKey))).toBeUndefined()
     vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 600_000)
     expect(isAdmitted(client)).toBeUndefined()
   })
