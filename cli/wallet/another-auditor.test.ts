@@ -96,6 +96,7 @@ it('as an old copy, gives no tokens of an open payment back that were spent ther
   expect((await copy.recover(false)).outcomes).toMatchObject([{ entry: { state: 'open' } }])
   world.address('auditor-2', url)
   await copy.recover(false)
+  expect(copy.balance()).toMatchObject({ unchecked: 3, open: 0 })
   expect([world.moneyOf(wallet), await verdictsAt(second, wallet)]).toEqual([0n, ['11', '11', '11']])
 })
 

@@ -358,7 +358,7 @@ describe('a wallet whose folder is an old copy', () => {
 
   it('is not what an order of the bank’s operator shows', async () => {
     const wallet = await oldCopy(({ home }) => worlds[0]!.bank.issueFinal({ holder: home.key.publicKey, count: 1 }))
-    await wallet.recover(true)
+    expect((await wallet.recover(true)).problem).toBeUndefined()
     expect(wallet.balance()).toMatchObject({ tokens: 10, unchecked: 0 })
   })
 

@@ -10,11 +10,12 @@ import { MupibError } from '../../proto/errors.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
 import { decodeRecord, signRecord } from '../../proto/records.ts'
-import { signStatement, statementToJson } from '../../proto/statements.ts'
+import { type Authorization, signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
 import { BankStore } from '../bank/store.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { statementFromJson } from '../shared/authorization.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, certificateToText } from '../shared/identity.ts'
 import { paymentDigest, returnTo } from '../shared/payment.ts'
@@ -25,8 +26,10 @@ import { keepCopy, restoreCopy, returnWith, userKey } from '../testing/homes.ts'
 import { PartyWorld, type ScriptedAuditor } from '../testing/party-world.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
 import { Counterparties } from './counterparties.ts'
+import type { PaymentEntry } from './entries.ts'
 import { openWalletHome, renewHome } from './home.ts'
 import { backUp, restoreWallet } from './operations.ts'
+import { beginReturns } from './returns.ts'
 import type { PaymentState } from './rules.ts'
 import type { Outcome, Wallet } from './wallet.ts'
 import { checkWithdrawn } from './withdrawn.ts'
@@ -222,6 +225,33 @@ describe('withdrawing', () => {
     expect(await wallet.history()).toMatchObject([{ publication: 2 }, { publication: 1 }])
   })
 
+  it('does not take an order that is still open for a lost one', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    vi.spyOn(world.bank, 'issueFinal').mockImplementationOnce(async order => {
+      await world.bank.issueFinal(order)
+      throw new MupibError('stopped', 'the bank stops')
+    })
+    await expect(wallet.withdraw(3)).rejects.toThrow('the bank stops')
+    await wallet.recover(true)
+    expect(wallet.balance()).toMatchObject({ tokens: 3, open: 0 })
+  })
+
+  it('fetches the tokens of an order that the bank forgot and somebody sent again, once they are published', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(3)
+    const holder = wallet.home.key.publicKey
+    const [first] = await world.bank.ordersOf(holder)
+    const again = await world.bank.issueFinal({ holder, count: 3 })
+    vi.spyOn(world.bank, 'issueFinal').mockResolvedValue(again)
+    const listing = vi.spyOn(world.bank, 'ordersOf').mockResolvedValue([{ ...first!, publication: 0 }])
+    expect(await wallet.recover(true)).toEqual({ outcomes: [], problem: undefined })
+    listing.mockResolvedValue([{ ...first!, publication: again.publication }])
+    await wallet.recover(true)
+    expect(wallet.balance()).toMatchObject({ tokens: 6, open: 0 })
+  })
+
   it('keeps a filled order while the bank has lost the account as well', async () => {
     const { world } = await setUp({ idleMs: 100 })
     await world.restartBank(keepCopy)
@@ -314,6 +344,12 @@ describe('a bank that answers an order with tokens of an earlier one (U7)', () =
     const wallet = await world.openWallet(before.home.dir)
     await expect(wallet.withdraw(2)).rejects.toThrow(/have come before/)
     expect(counts(wallet)).toEqual([0, 0, 2])
+  })
+
+  it.each([0, 1])('nor only token %i of them', async at => {
+    const { wallet } = await lyingBank(first => ({ ...first, tokens: [first.tokens[at]!] }))
+    await wallet.pay(newspaper())
+    await expect(wallet.withdraw(1)).rejects.toThrow(/have come before/)
   })
 
   it('nor into a wallet that is restored', async () => {
@@ -619,6 +655,62 @@ describe('a payment that nobody answers', () => {
   })
 })
 
+describe('a claim whose auditor changes its answer (U4)', () => {
+  type Said = Partial<Pick<Authorization, 'answer' | 'block' | 'time'>>
+
+  /** Alice has paid two tokens and got no receipt. `hear` has her recover while the auditor says something. */
+  async function claim(approval: Said = {}) {
+    const { world, auditor } = await setUp()
+    const { till } = await world.till('kiosk')
+    const wallet = await world.wallet('alice', 2)
+    await wallet.withdraw(2)
+    till.take = () => Promise.reject(new MupibError('stopped', 'the till stops'))
+    const { digest } = (await wallet.pay(newspaper())).entry
+    const hear = (said: Said) => {
+      const { statement } = statementFromJson('authorization', auditor.rule(digest, said.answer ?? 'declined'))
+      auditor.authorizations.set(
+        digest,
+        statementToJson(signStatement({ ...statement, ...said }, auditor.identity.key)),
+      )
+      return wallet.recover()
+    }
+    await hear({ answer: 'approved', ...approval })
+    expect(counts(wallet)).toEqual([0, 0, 2])
+    return { wallet, hear }
+  }
+
+  it('brings its tokens back only by a rejection that names no block and is not dated ahead', async () => {
+    const { wallet, hear } = await claim()
+    for (const said of [{ answer: 'approved' }, { block: 1 }, { time: Date.now() + 86_400_000 }] as const) {
+      await hear(said)
+      expect(wallet.balance()).toMatchObject({ tokens: 0, open: 1 })
+    }
+    await hear({ answer: 'declined' })
+    expect(wallet.balance()).toMatchObject({ tokens: 2, open: 0 })
+  })
+
+  it('brings none back if the approval named a block', async () => {
+    const { wallet, hear } = await claim({ block: 1 })
+    await hear({ answer: 'declined' })
+    expect(wallet.balance()).toMatchObject({ tokens: 0, open: 1 })
+  })
+
+  it('brings none back to a later key, whose store would not open with them', async () => {
+    const { wallet, hear } = await claim()
+    const entry = wallet.book.openEntries[0] as PaymentEntry
+    await wallet.book.note({ ...entry, payment: { ...entry.payment, holder: userKey('former').publicKey } })
+    await hear({ answer: 'declined' })
+    expect(wallet.balance()).toMatchObject({ tokens: 0, open: 1 })
+  })
+
+  it('brings them back unchecked to an old copy (U6)', async () => {
+    const { wallet, hear } = await claim()
+    await wallet.book.doubt(Date.now())
+    await hear({ answer: 'declined' })
+    expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 2 })
+  })
+})
+
 describe('giving back', () => {
   it('stays open whatever nonsense the bank answers, and ends if all of its tokens are used', async () => {
     const { world } = await setUp()
@@ -642,6 +734,81 @@ describe('giving back', () => {
     await world.bank.takeBack(returnWith(wallet.home.network, wallet.home.key, tokens))
     expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { refunded: 0 }, problem: undefined }])
     expect(wallet.balance()).toMatchObject({ returning: 0, open: 0 })
+  })
+
+  it('signs no endless series of returns for a bank that calls one more token used each time', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 5)
+    await wallet.withdraw(5)
+    const takeBack = vi.spyOn(world.bank, 'takeBack').mockRejectedValue(new MupibError('stopped', 'the bank stops'))
+    await wallet.returnTokens()
+    vi.spyOn(world.bank, 'tokenStates').mockImplementation(async (_, serials) =>
+      Object.fromEntries(serials.map((serial, at) => [serial, at === 0 ? 'consumed' : 'unknown'])),
+    )
+    // without a refusal, this very return may have used them
+    await wallet.recover()
+    expect(wallet.balance()).toMatchObject({ returning: 5 })
+    takeBack.mockRejectedValue(new MupibError('conflict', 'one is used'))
+    await wallet.recover()
+    expect(wallet.balance()).toMatchObject({ returning: 3 })
+  })
+
+  /** Alice has three unchecked tokens, of which another copy has returned the first. */
+  async function inDoubt() {
+    const { world, auditor } = await setUp()
+    const wallet = await world.wallet('alice', 3)
+    await wallet.withdraw(3)
+    const used = wallet.book.tokensIn('free').slice(0, 1)
+    await world.bank.takeBack(returnWith(wallet.home.network, wallet.home.key, used))
+    await wallet.book.doubt(2)
+    return { world, auditor, wallet }
+  }
+
+  it.each([
+    ['consumed', 1n],
+    ['unsure', 3n],
+    ['nonsense', 3n],
+  ])('holds back the rest of a refused return only if the auditor knows a use: %s (U5)', async (state, money) => {
+    const { world, auditor, wallet } = await inDoubt()
+    auditor.tokenState = () => state
+    await beginReturns(wallet.home, wallet.book, undefined, wallet.book.tokensIn('unchecked'))
+    await wallet.recover(false)
+    expect(world.moneyOf(wallet)).toBe(money)
+  })
+
+  it('leaves the auditor no say about unchecked tokens, even if one of them is used (U6)', async () => {
+    const { world, auditor, wallet } = await inDoubt()
+    auditor.tokenState = () => 'queued'
+    await wallet.returnUnchecked()
+    expect(world.moneyOf(wallet)).toBe(3n)
+  })
+
+  it.each(['checkRestored', 'returnUnchecked'] as const)('may overtake the answer that %s waits for', async call => {
+    const { world, wallet } = await inDoubt()
+    vi.spyOn(world.bank, 'tokenStates').mockImplementationOnce(async (...asked) => {
+      const states = await world.bank.tokenStates(...asked)
+      await beginReturns(wallet.home, wallet.book, undefined, wallet.book.tokensIn('unchecked'))
+      return states
+    })
+    expect(await wallet[call]()).toEqual([])
+    expect(wallet.balance()).toMatchObject({ tokens: 0, returning: 3 })
+  })
+
+  it('takes all free tokens although others are unchecked, and nothing from an empty wallet', async () => {
+    const { wallet } = await inDoubt()
+    await wallet.withdraw(1)
+    expect(await wallet.returnTokens()).toMatchObject([{ entry: { refunded: 1 } }])
+    await wallet.returnUnchecked()
+    expect(await wallet.returnTokens()).toEqual([])
+  })
+
+  it('includes restored tokens that the bank signed under a later certificate', async () => {
+    const { world } = await setUp()
+    await world.renewBank()
+    const wallet = await world.wallet('alice', 2)
+    await wallet.withdraw(2)
+    const restored = await (await backedUp(world, wallet))()
+    expect(await restored.returnUnchecked()).toMatchObject([{ entry: { refunded: 2 } }])
   })
 
   it('is refunded once, and repeated if the bank did not answer', async () => {
@@ -834,6 +1001,27 @@ describe('a restored wallet', () => {
     await expect(restored.checkRestored().finally(() => clock.mockRestore())).rejects.toMatchObject({
       code: 'too_early',
     })
+  })
+
+  it('frees no token of a return that its bank has not finished', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 1)
+    await wallet.withdraw(1)
+    await wallet.book.doubt(2)
+    vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({ 'bank-1-0': 'queued' })
+    await wallet.checkRestored()
+    expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 1 })
+  })
+
+  it('fetches what was withdrawn after its backup, and does not wait longer for that', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 1)
+    const restore = await backedUp(world, wallet)
+    await wallet.withdraw(1)
+    const restored = await restore()
+    const { restoration } = restored
+    await restored.recover()
+    expect([restored.balance().unchecked, restored.restoration]).toEqual([1, restoration])
   })
 
   it('does not order its tokens again if it has not heard of the certificate that signed them', async () => {
