@@ -324,6 +324,13 @@ describe('a wallet whose folder is an old copy', () => {
     await expect(old.pay(newspaper('kiosk', 3n))).rejects.toMatchObject({ code: 'store_behind' })
   })
 
+  it('does not offer used tokens again after they were declined', async () => {
+    const old = await oldCopy(wallet => wallet.returnTokens(3))
+    vi.spyOn(worlds[0]!.bank, 'tokenStates').mockRejectedValueOnce(new MupibError('timeout', 'too slow'))
+    expect(await old.pay(newspaper('kiosk', 8n))).toMatchObject({ entry: { state: 'declined' } })
+    await expect(old.pay(newspaper('kiosk', 8n))).rejects.toMatchObject({ code: 'store_behind' })
+  })
+
   it('does not give back tokens that were spent since', async () => {
     const old = await oldCopy(wallet => wallet.pay(newspaper('kiosk', 3n)))
     await expect(old.returnTokens()).rejects.toMatchObject({ code: 'store_behind' })

@@ -129,6 +129,8 @@ export class Wallet {
     const outcome = await this.#once(entry, () => this.#payments.askVendor(entry, true))
     // the vendor may have changed its prices
     if (outcome.problem) this.#parties.forgetOffer(vendor.url)
+    // the next payment would take the same tokens, and a used one is charged each time
+    if (outcome.entry.authorization?.statement.reason === 'invalid_tokens') this.#isCurrent = undefined
     return outcome
   }
 
