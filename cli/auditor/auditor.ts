@@ -136,6 +136,7 @@ export class Auditor {
     // those that were decided during the recovery
     for (const { user } of await context.store.lostBlocks()) queues.noteLost(user)
     outbox.start()
+    this.members.onChange(() => outbox.noteMembers())
     await channels.book.resume()
     context.salesWindow.start(() => void context.write([{ operations: [context.store.putAwaitsSales(false)] }]))
   }

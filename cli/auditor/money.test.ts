@@ -537,7 +537,7 @@ describe('money', () => {
     expect(redeem.mock.lastCall![0].length).toBe(2)
   })
 
-  it('is ordered again once after a key of the bank is revoked, though the bank has not started again', async () => {
+  it('is ordered again once after a key of the bank is revoked, though nobody pays and the bank has not started again', async () => {
     await started()
     const auditor = await open()
     const user = await world.user(1)
@@ -545,10 +545,11 @@ describe('money', () => {
     await auditor.flush()
     const redeem = vi.spyOn(world.bank, 'redeem')
     const { certificate } = await identify(world.net, 'bank', 'bank', keyOf('stolen key'))
+    vi.spyOn(world.bank, 'transfer').mockRejectedValueOnce(new MupibError('stopped', 'away'))
     admit(world.net, certificate, 1n)
     revoke(world.net, certificate.facts.fingerprint)
-    await until(() => auditor.home.members.isRevoked(certificate.facts.fingerprint))
-    for (const _ of ['first', 'again']) await auditor.flush()
+    await eventually(() => expect(redeem).toHaveBeenCalled(), 5_000)
+    await auditor.flush()
     expect(redeem).toHaveBeenCalledOnce()
   })
 

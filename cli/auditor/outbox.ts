@@ -78,7 +78,8 @@ export class Outbox implements Sender {
   readonly #withoutAccount = new Set<string>()
   /** Banks that have lost the auditor's account. They do not tell what else they have lost. */
   readonly #forgottenBy = new Set<string>()
-  #asking: Promise<unknown> | undefined
+  /** By bank: how many of its certificates were revoked when it was last contacted without an order. */
+  readonly #asking = new Map<string, { readonly revoked: number; readonly done: Promise<unknown> }>()
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
   /** The last numbers given out. */
@@ -132,12 +133,27 @@ export class Outbox implements Sender {
   start(): void {
     this.#redemptions.start()
     this.#transfers.start()
-    const { signal } = this.#closing
-    const untilAnswered = async (bank: string): Promise<void> => {
-      const backoff = createBackoff(retry)
-      while (!signal.aborted && !(await this.#askBank(bank))) await backoff.pause(signal)
+    this.noteMembers()
+  }
+
+  /**
+   * Contacts each bank at first, and again after a revocation of one of its keys. The orders that a thief has confirmed
+   * would otherwise wait for the next one to that bank, which may never come.
+   */
+  noteMembers(): void {
+    for (const bank of this.#knownBanks()) {
+      const revoked = this.#context.home.members.revokedCount('bank', bank)
+      const before = this.#asking.get(bank)
+      if (before?.revoked === revoked) continue
+      const asked = this.#untilAnswered(bank).catch(error => this.#context.stopOn(error))
+      this.#asking.set(bank, { revoked, done: Promise.all([before?.done, asked]) })
     }
-    this.#asking = Promise.all(this.#knownBanks().map(untilAnswered)).catch(error => this.#context.stopOn(error))
+  }
+
+  async #untilAnswered(bank: string): Promise<void> {
+    const { signal } = this.#closing
+    const backoff = createBackoff(retry)
+    while (!signal.aborted && !(await this.#askBank(bank))) await backoff.pause(signal)
   }
 
   addTransfer(number: number, settlement: Settlement): void {
@@ -416,7 +432,8 @@ export class Outbox implements Sender {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    await Promise.all([this.#transfers.close(), this.#redemptions.close(), this.#asking])
+    const asking = [...this.#asking.values()].map(({ done }) => done)
+    await Promise.all([this.#transfers.close(), this.#redemptions.close(), ...asking])
   }
 }
 
