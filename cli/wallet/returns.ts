@@ -163,13 +163,13 @@ async function returnRest(
 ): Promise<ReturnEntry> {
   const { digest, payment } = entry
   const unused = payment.tokens.filter(token => !used.has(token))
-  // A store that missed one use may have missed others, also of tokens outside this return.
-  await book.doubt(Date.now())
   // A silent or unsure auditor holds nothing back.
   const states = await statesAt('auditor', parties, home, unused).catch(() => unused.map(() => 'unknown'))
   const isSpent = states.map(state => state === 'queued' || state === 'consumed')
   const rest = unused.filter((_, at) => !isSpent[at])
   const spent = unused.filter((_, at) => isSpent[at])
+  // A store that missed one use may have missed others. A former bank's word alone must not stop the wallet.
+  if (spent.length > 0 || book.bankOf(entry) === home.own.bank) await book.doubt(Date.now())
   const events: WalletEvent[] = [
     { type: 'returned', to: digest, tokens: [...used], refunded: 0 },
     { type: 'doubt', tokens: spent, from: digest },
