@@ -235,9 +235,9 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
 
 async function listStrays(auditor: Auditor, after: TransferAt | undefined, rowsMax: number): Promise<AuditPage> {
   const strays: StrayRow[] = []
-  for await (const { amount, ...at } of auditor.context.money.strays(after)) {
-    strays.push({ ...at, amount: amount.toString() })
-    if (strays.length === rowsMax) return { checks: [], strays, next: { of: 'strays', after: at } }
+  for await (const { payload, bank, amount } of auditor.context.money.strays(after)) {
+    strays.push({ payload, bank, amount: amount.toString() })
+    if (strays.length === rowsMax) return { checks: [], strays, next: { of: 'strays', after: { payload, bank } } }
   }
   return { checks: [], strays, next: { of: 'dues' } }
 }

@@ -70,6 +70,12 @@ export function paysVendor(
   return bank === own.bank && amount >= wholeShareOf(worth, own.withholdingBp)
 }
 
+/** Returns whether a lost store has paid for a payment that this one has given up, and has not booked. */
+export const isUnbooked = ({ home, store, money }: Context, { payload, signer }: Transfer): boolean =>
+  store.payments.authorization(payload)?.statement.reason === storeLost &&
+  !money.settlement(payload) &&
+  !home.members.isRetired(signer, Date.now())
+
 /** Checks no signature. Throws `malformed`. */
 const isApproval = (shown: unknown): boolean =>
   shown !== undefined && statementFromJson('authorization', shown).statement.answer === 'approved'

@@ -1,7 +1,7 @@
 // The auditor's stored money: what vendors are paid for each payment, what banks owe for each block, and the books of
 // the blocks.
 import type { Database, WriteOp } from '../../node/storage/database.ts'
-import { Reader, toHex, Writer } from '../../proto/bytes.ts'
+import { bytesEqual, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { SignedStatement, StatementJson, Transfer } from '../../proto/statements.ts'
@@ -128,23 +128,30 @@ export class MoneyStore {
       yield this.#readSettlement(toHex(key.subarray(1)), row)
   }
 
-  /** Returns whether a settlement has ordered a transfer at this bank. */
-  isOrdered({ payload, bank }: TransferAt): boolean {
-    return this.settlement(payload)?.transfer?.statement.bank === bank
+  /** Returns whether a settlement has ordered the same as this transfer. */
+  isOrdered({ payload, bank, payee, amount }: Transfer): boolean {
+    const own = this.settlement(payload)?.transfer?.statement
+    return own?.bank === bank && own.amount === amount && bytesEqual(own.payee, payee)
   }
 
-  /** Records a transfer that a thief may have signed. It is no settlement, so a vendor can still be owed for its payment. */
-  putStray({ payload, bank, amount }: Transfer): WriteOp {
-    return putNumber(actorKey(actorPrefixes.strayTransfer, payload, Buffer.from(bank)), amount)
+  /**
+   * Records a bank's transfers that a thief may have signed, in place of those that it listed before. They are no
+   * settlements, so a vendor can still be owed for their payments.
+   */
+  async replaceStrays(bank: string, strays: readonly SignedStatement<Transfer>[]): Promise<WriteOp[]> {
+    const keyOf = ({ payload }: Transfer) => actorKey(actorPrefixes.strayTransfer, payload, Buffer.from(bank))
+    const dropped: WriteOp[] = []
+    for await (const earlier of this.strays()) if (earlier.bank === bank) dropped.push(drop(keyOf(earlier)))
+    return [...dropped, ...strays.map(stray => put(keyOf(stray.statement), encode(statementToJson(stray))))]
   }
 
-  /** Yields those that no settlement has ordered since, in minor units: all, or those after one. */
-  async *strays(after?: TransferAt): AsyncGenerator<TransferAt & { readonly amount: bigint }> {
+  /** Yields those that no settlement has ordered since: all, or those after one. */
+  async *strays(after?: TransferAt): AsyncGenerator<Transfer> {
     const all = actorRange(actorPrefixes.strayTransfer)
     const range = after ? rangeAfter(all, after.payload, Buffer.from(after.bank)) : all
-    for await (const [key, row] of this.#database.iterate(range)) {
-      const at = { payload: toHex(key.subarray(1, 33)), bank: Buffer.from(key.subarray(33)).toString() }
-      if (!this.isOrdered(at)) yield { ...at, amount: new Reader(row).amount(limits.amount) }
+    for await (const [, row] of this.#database.iterate(range)) {
+      const { statement } = statementFromJson('transfer', decodeJson(row))
+      if (!this.isOrdered(statement)) yield statement
     }
   }
 

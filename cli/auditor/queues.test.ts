@@ -120,6 +120,20 @@ it('an unchecked copy does not contradict the approval of a payment that it hold
   expect(redemptions.map(({ amount }) => amount)).toEqual(['6'])
 })
 
+it('such a copy stops once its bank shows the transfer, and a recovery books that', async () => {
+  const { held, copy } = await approvedAfterCopy()
+  await first.close()
+  const url = world.urlOf('bank')
+  world.address('bank', 'http://127.0.0.1:9')
+  first = await world.auditorAt(first.home, kept(copy))
+  expect(await lastAnswer(first, held.digest)).toBe('declined store_lost')
+  world.address('bank', url)
+  await until(() => first.context.hasFailed || first.context.uncheckedUpTo === 0)
+  expect(first.context.hasFailed).toBe(true)
+  const { settlements } = await auditBooks(await recoverWith(copy))
+  expect(settlements.find(({ payload }) => payload === held.digest)).toMatchObject({ transfer: '4', state: 'paid' })
+})
+
 it('a payment that an old copy holds stays approved if the bank has paid for it since', async () => {
   const { held, copy } = await approvedAfterCopy()
   const auditor = await recoverWith(copy)

@@ -1,7 +1,7 @@
 // Compares the auditor's books with those of its banks, and of vendors whose stores are at hand: what one says it
 // paid, another must have received.
 import type { Output } from '../shared/output.ts'
-import { type Audit, type Check, checkOf, sumOf, wholeAudit } from './audit.ts'
+import { type Audit, type Check, checkOf, type SettledRow, sumOf, wholeAudit } from './audit.ts'
 import { openAuditorHome } from './home.ts'
 import { withAuditor } from './lazy.ts'
 import { type BankBooks, type OthersBooks, othersBooks, type SaleRow } from './others-books.ts'
@@ -37,11 +37,17 @@ function compare(check: string, what: string, ours: readonly Row[], theirs: read
 }
 
 function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
-  const openTransfers = new Set(audit.settlements.filter(({ state }) => state === 'open').map(({ payload }) => payload))
-  const paid = audit.settlements.filter(row => row.state === 'paid' && row.bank === bank)
+  const ordered = (state: SettledRow['state']): Row[] =>
+    audit.settlements
+      .filter(row => row.state === state && row.bank === bank)
+      .map(({ payload, vendor, transfer }) => [`${payload} to ${vendor}`, transfer])
+  const open = new Map(ordered('open'))
   const strays = new Map(audit.strays.filter(row => row.bank === bank).map(({ payload, amount }) => [payload, amount]))
-  // a transfer that the bank has carried out, but whose reply has not arrived, still counts as in flight here
-  const transfers = books.transfers.filter(({ payload }) => !openTransfers.has(payload) && !strays.has(payload))
+  const transfers = books.transfers
+    .filter(({ payload }) => !strays.has(payload))
+    .map(({ payload, payee, amount }): Row => [`${payload} to ${payee}`, amount])
+    // in flight until the bank's reply arrives; anything else for that payment may be a thief's
+    .filter(([key, amount]) => open.get(key) !== amount)
   const ofBank = audit.redemptions.filter(row => row.bank === bank)
   const openRecords = new Set(ofBank.filter(({ state }) => state === 'open').map(({ record }) => record))
   const { check } = books
@@ -53,12 +59,7 @@ function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
   )
   return [
     ...(check ? [checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults)] : []),
-    compare(
-      `${bank} has paid vendors what was transferred`,
-      'payment',
-      paid.map(({ payload, vendor, transfer }) => [`${payload} to ${vendor}`, transfer]),
-      transfers.map(({ payload, payee, amount }) => [`${payload} to ${payee}`, amount]),
-    ),
+    compare(`${bank} has paid vendors what was transferred`, 'payment', ordered('paid'), transfers),
     ...(strays.size > 0 ? [lost] : []),
     compare(
       `${bank} has paid for what was redeemed`,

@@ -15,7 +15,7 @@ import { toMupibError } from '../shared/errors.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
-import { paysVendor } from './lost-payments.ts'
+import { isUnbooked, paysVendor } from './lost-payments.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
@@ -36,9 +36,15 @@ type Paid = ReadonlyMap<Digest, SignedStatement<Transfer>>
 const isDecided = (store: AuditorStore, payload: Digest): boolean =>
   (store.payments.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
 
-/** Under a key that is not revoked, such a transfer stays out of the books, so that reconciling reveals the theft. */
+/**
+ * Returns whether a transfer is booked as lost. Until its key is revoked it is not, so that reconciling reveals the theft.
+ * Any other bank could list what it has never paid.
+ */
 const isStray = ({ home, money }: Context, transfer: Transfer): boolean =>
-  home.members.isRevoked(transfer.signer) && !money.isOrdered(transfer)
+  transfer.bank === home.own.bank && home.members.isRevoked(transfer.signer) && !money.isOrdered(transfer)
+
+const isMissing = (context: Context, transfer: Transfer): boolean =>
+  !isDecided(context.store, transfer.payload) || isUnbooked(context, transfer) || isStray(context, transfer)
 
 const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
   (own.bankLimits.get(members.bankOf(bank)?.name ?? '') ?? 0n) > 0n
@@ -57,12 +63,16 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
   for (const block of [...openBlocksBefore(context, lost), ...lost])
     await context.write([await recoverBlock(context, client, parts, paid, block)])
   const elsewhere = [...paid.values()].filter(({ statement }) => !store.payments.authorization(statement.payload))
+  const unbooked = unknown.filter(({ statement }) => isUnbooked(context, statement))
+  const strays = unknown.filter(({ statement }) => isStray(context, statement))
+  const booksStrays = await money.replaceStrays(home.own.bank, strays)
   await context.write([
+    ...unbooked.map(transfer => bookPaid(parts, transfer)),
     ...elsewhere.flatMap(transfer => takeUpTransfer(parts, transfer)),
     ...(await forgetWaiting(context, parts, paid)),
     {
       operations: [
-        ...unknown.flatMap(({ statement }) => (isStray(context, statement) ? money.putStray(statement) : [])),
+        ...booksStrays,
         store.putRecovery({ at, isComplete: true }),
         store.putUncheckedSince(undefined),
         store.putAwaitsSales(true),
@@ -79,14 +89,13 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
  * its present one does not answer: it would not know whom it has paid.
  */
 async function paidBefore(context: Context, { checks }: RecoveryParts): Promise<SignedStatement<Transfer>[]> {
-  const { home, store, log } = context
+  const { home, log } = context
   const paid = home.members.all('bank').map(async ({ name }) => {
     try {
       const unknown: SignedStatement<Transfer>[] = []
       // an old copy knows most of them, and millions would not fit into memory
       for await (const transfer of paidTransfers({ identity: identityOf(home), checks }, home, name))
-        if (!isDecided(store, transfer.statement.payload) || isStray(context, transfer.statement))
-          unknown.push(transfer)
+        if (isMissing(context, transfer.statement)) unknown.push(transfer)
       return unknown
     } catch (error) {
       const { code, message } = toMupibError(error)
@@ -250,17 +259,15 @@ function ruleOn(
  * Restores a payment that is in no block. It must have been approved, because the bank has paid its vendor. `held` is
  * the payment, if the store has it.
  */
-function takeUpTransfer(
-  { authorizations, settling }: RecoveryParts,
-  transfer: SignedStatement<Transfer>,
-  held?: TakenPayment,
-): Change[] {
+function takeUpTransfer(parts: RulingParts, transfer: SignedStatement<Transfer>, held?: TakenPayment): Change[] {
+  const approval = parts.authorizations.rule(transfer.statement.payload, { answer: 'approved' })
+  return [approval, bookPaid(parts, transfer, held)]
+}
+
+function bookPaid({ settling }: RulingParts, transfer: SignedStatement<Transfer>, held?: TakenPayment): Change {
   const { payload, amount } = transfer.statement
   const about = held ? { worth: held.worth, vendorName: held.payment.details.vendor } : { worth: amount }
-  return [
-    authorizations.rule(payload, { answer: 'approved' }),
-    settling.restore({ payload, ...about, transfer, isPaid: true }),
-  ]
+  return settling.restore({ payload, ...about, transfer, isPaid: true })
 }
 
 /**

@@ -164,6 +164,39 @@ it('reconciles after it has taken back such an approval, and is not stopped by w
   await restarted.storeCheck.hear('vendor-1', statementToText(approval))
 })
 
+async function differences(auditor: Auditor): Promise<string[]> {
+  const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor, 1))
+  return checks.flatMap(({ faults }) => faults)
+}
+
+it('shows a theft behind an open transfer, for as long as its own bank lists it', async () => {
+  const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const other = await world.addBank('bank-2')
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(2)
+  const vendor = await world.identify('vendor', 'without-account')
+  await world.buy(robbed, user, user.tokens.slice(1), { vendor })
+  const { digest } = await world.buy(robbed, user, user.tokens.slice(0, 1), { vendor })
+  await robbed.flush()
+  await transferAsThief(world, robbed.home, digest, 500n)
+  expect(await differences(robbed)).toEqual([expect.stringContaining('nothing here, 500 there')])
+  const madeUp = { ...robbed.context.money.settlement(digest)!.transfer!.statement, bank: 'bank-2' }
+  await robbed.close()
+
+  const home = await rekey(world, robbed.home)
+  const lost = async (): Promise<unknown> => {
+    const auditor = await world.auditorAt(home, store, true)
+    return (await booksJson(auditor).finally(() => auditor.close())).stray
+  }
+  const listed = [signStatement(madeUp, robbed.home.key)]
+  vi.spyOn(other, 'transfersOf').mockImplementation(async (_, { after }) => (after ? [] : listed))
+  expect(await lost()).toEqual({ transfers: 1, paid: 500n })
+  // as after a restore of the bank
+  vi.spyOn(world.bank, 'transfersOf').mockResolvedValue([])
+  expect(await lost()).toEqual({ transfers: 0, paid: 0n })
+})
+
 it.for([true, false])('books a thief’s transfers for declined payments if the key is revoked: %s', async revokes => {
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
@@ -179,15 +212,11 @@ it.for([true, false])('books a thief’s transfers for declined payments if the 
 
   const auditor = await world.auditorAt(await rekey(world, robbed.home, revokes), store, true)
   world.onClose(() => auditor.close())
-  const faults = async (): Promise<string[]> => {
-    const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor, 1))
-    return checks.flatMap(check => check.faults)
-  }
   expect((await booksJson(auditor)).stray).toEqual(revokes ? { transfers: 2, paid: 5n } : { transfers: 0, paid: 0n })
-  expect(await faults()).toHaveLength(revokes ? 0 : 2)
+  expect(await differences(auditor)).toHaveLength(revokes ? 0 : 2)
   // the thief of the next key is not covered by that
   await transferAsThief(world, auditor.home, 'ab'.repeat(32))
-  expect(await faults()).toHaveLength(revokes ? 1 : 3)
+  expect(await differences(auditor)).toHaveLength(revokes ? 1 : 3)
 })
 
 it.for(['outside any block', 'in the thief’s block'])(

@@ -10,7 +10,7 @@ import { toMupibError } from '../shared/errors.ts'
 import type { CallerIdentity } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import type { Context } from './context.ts'
-import { ownStatement } from './lost-payments.ts'
+import { isUnbooked, ownStatement } from './lost-payments.ts'
 import { newestTransfers } from './paid-transfers.ts'
 
 /** How long an auditor waits for its bank's answer, and at most until it asks again, in milliseconds. */
@@ -128,12 +128,14 @@ export class StoreCheck {
     throw new MupibError('stopped', 'the auditor stops, because its store is an old copy')
   }
 
-  #isLost({ payload, time, bank, signer }: Transfer): boolean {
+  #isLost(transfer: Transfer): boolean {
+    const { payload, time, bank, signer } = transfer
     const { store, home } = this.#context
     // a vendor can bring what a lost store had signed at any time, and a thief can sign more
     if (time <= this.#recoveredAt || (bank !== home.own.bank && home.members.isRetired(signer, Date.now())))
       return false
-    // any final answer will do, since a recovery could not change it
+    if (isUnbooked(this.#context, transfer)) return true
+    // any other final answer will do, since a recovery could not change it
     return (store.payments.authorization(payload)?.statement.answer ?? 'pending') === 'pending'
   }
 
