@@ -5,8 +5,13 @@ import type { Command } from '../shared/program.ts'
 export function addBackupCommand(program: Command): void {
   program
     .command('backup <folder>')
-    .description('copy the folder of a bank, an auditor or a till, also while it runs; the copy starts as it is')
-    .examples('mupib backup bank-monday --dir .mupib/bank', 'mupib bank serve --dir bank-monday')
+    .description(
+      'copy the folder of a bank, an auditor or a till, also while it runs; docs/operators.md says how to restore it',
+    )
+    .examples(
+      'mupib backup bank-monday --dir .mupib/bank',
+      'mupib bank serve --dir bank-monday --recover --no-spending',
+    )
     .does(async (output, folder: string) => {
       const { backUpParty } = await import('./backup.ts')
       output.result(

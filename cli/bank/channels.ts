@@ -26,6 +26,7 @@ import {
   type SignedOpening,
   signedFile,
 } from '../channel/escrow/rules.ts'
+import { oldCopyHint } from '../shared/sequence.ts'
 import { Alarm } from '../shared/timers.ts'
 import { type AccountId, escrowEvent, moveEvent, type Posted, settleEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
@@ -169,7 +170,7 @@ export class Channels implements ChannelOwner {
     if (!verifyChannel(channel, 'bank', members.certificate(terms.bank)!.publicKey, signatures.bank)) return undefined
     if (this.#isRecovered) return signedFile(channel, terms, signatures, terms.openBy)
     throw new MupibError('store_behind', `this bank signed channel ${channel}, which this store does not know`, {
-      hint: 'bring back the newest copy of the store; or, if there is none, "mupib bank serve --recover"',
+      hint: oldCopyHint,
     })
   }
 

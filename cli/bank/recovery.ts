@@ -78,6 +78,6 @@ export async function beginStart(context: Context, recover: boolean): Promise<vo
   if (recover) await context.write([context.tokens.putRecovering(true)])
   else if (context.tokens.isRecovering())
     throw new MupibError('store_behind', 'the recovery of this store did not finish', {
-      hint: 'mupib bank serve --recover',
+      hint: 'mupib bank serve --recover --no-spending',
     })
 }

@@ -43,7 +43,7 @@ export function decideInSequence(
 
 /** What to do about `store_behind`. */
 export const oldCopyHint =
-  'bring back the newest copy of the store; or, if there is none, run its "serve" command with --recover'
+  'bring back the newest copy of the store; or, if there is none, run its "serve" command with --recover (a bank also with --no-spending, until its debits are booked again)'
 
 /** Compares a sequence with the ledger's last record. Throws `store_behind` (N3). */
 export function checkAgainstLedger(sequence: OwnSequence, ledger: Head, what: string): void {
