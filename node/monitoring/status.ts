@@ -72,7 +72,7 @@ export class Status {
         state: 'suspended',
         reason: core.rejoin
           ? 'it may rejoin once the others have made another block final; leave it running'
-          : 'the store lacks votes that others hold of this key; stop it and run: mupib node rejoin',
+          : 'the store lacks votes that others hold of this key; stop it and run: mupib node rejoin --config FILE',
       }
     if (up < quorum)
       return {
