@@ -43,8 +43,8 @@ interface Run {
   readonly finality: Finality
 }
 
-/** Bytes requested at once over a fast link. */
-const runBytes = 2 * 1024 * 1024
+/** Bytes requested at once over a fast link. Each run ends with a synced write; longer ones take memory and gain little. */
+const runBytes = 4 * 1024 * 1024
 /**
  * Bytes requested first; twice as many after each run that arrives. An answer that is too large for its link is given up, but
  * still has to cross it before any other.
