@@ -66,6 +66,16 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   // payments after the first audit are no difference
   const later = vi.fn(async () => audit).mockResolvedValueOnce({ ...audit, settlements: [], redemptions: [] })
   expect(await reconcile(output, later)).toMatchObject({ holds: true })
+  // but an order that is new or open explains only its own amount
+  for (const other of [
+    { settlements: audit.settlements.map(row => ({ ...row, transfer: '0', state: 'open' as const })) },
+    { redemptions: audit.redemptions.map(row => ({ ...row, amount: '9', state: 'open' as const })) },
+  ]) {
+    later
+      .mockResolvedValue({ ...audit, ...other })
+      .mockResolvedValueOnce({ ...audit, settlements: [], redemptions: [] })
+    for (const _ of ['new', 'open']) expect((await reconcile(output, later)).holds).toBe(false)
+  }
   const operator = identityOf(auditor.home)
   // an auditor that continues with a new key has the same account
   const { certificate, key } = await identify(world.net, 'auditor', 'auditor', userKey('the later auditor'))

@@ -1,7 +1,7 @@
 // Compares the auditor's books with those of its banks, and of vendors whose stores are at hand: what one says it
 // paid, another must have received.
 import type { Output } from '../shared/output.ts'
-import { type Audit, type Check, checkOf, type SettledRow, sumOf, wholeAudit } from './audit.ts'
+import { type Audit, type Check, checkOf, type RedeemedRow, type SettledRow, sumOf, wholeAudit } from './audit.ts'
 import { openAuditorHome } from './home.ts'
 import { withAuditor } from './lazy.ts'
 import { type BankBooks, type OthersBooks, othersBooks, type SaleRow } from './others-books.ts'
@@ -48,8 +48,15 @@ function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
     .map(({ payload, payee, amount }): Row => [`${payload} to ${payee}`, amount])
     // in flight until the bank's reply arrives; anything else for that payment may be a thief's
     .filter(([key, amount]) => open.get(key) !== amount)
-  const ofBank = audit.redemptions.filter(row => row.bank === bank)
-  const openRecords = new Set(ofBank.filter(({ state }) => state === 'open').map(({ record }) => record))
+  const redeemed = (state: RedeemedRow['state']): Row[] =>
+    audit.redemptions
+      .filter(row => row.state === state && row.bank === bank)
+      .map(({ record, amount }) => [record, amount])
+  const due = new Map(redeemed('open'))
+  const redemptions = books.redemptions
+    .map(({ record, amount }): Row => [record, amount])
+    // the bank shows more than is due until it has repaid the holder
+    .filter(([record, amount]) => !due.has(record) || BigInt(amount) < BigInt(due.get(record)!))
   const { check } = books
   const lost = compare(
     `${bank} has paid under revoked keys what is booked as lost`,
@@ -61,12 +68,7 @@ function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
     ...(check ? [checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults)] : []),
     compare(`${bank} has paid vendors what was transferred`, 'payment', ordered('paid'), transfers),
     ...(strays.size > 0 ? [lost] : []),
-    compare(
-      `${bank} has paid for what was redeemed`,
-      'block',
-      ofBank.filter(({ state }) => state === 'redeemed').map(({ record, amount }) => [record, amount]),
-      books.redemptions.filter(({ record }) => !openRecords.has(record)).map(({ record, amount }) => [record, amount]),
-    ),
+    compare(`${bank} has paid for what was redeemed`, 'block', redeemed('redeemed'), redemptions),
   ]
 }
 
@@ -86,8 +88,16 @@ function vendorCheck(audit: Audit, vendor: string, sales: readonly SaleRow[]): {
   return { check, open: open.size }
 }
 
-const digestsIn = ({ settlements, redemptions }: Audit): Set<string> =>
-  new Set([...settlements.map(({ payload }) => payload), ...redemptions.map(({ record }) => record)])
+type Orders = Pick<Audit, 'settlements' | 'redemptions'>
+
+/** Returns the orders that only the later audit has. They are in flight for whatever was read between the two. */
+function ordersSince({ settlements, redemptions }: Audit, later: Audit): Orders {
+  const known = new Set([...settlements.map(({ payload }) => payload), ...redemptions.map(({ record }) => record)])
+  return {
+    settlements: later.settlements.filter(({ payload }) => !known.has(payload)).map(row => ({ ...row, state: 'open' })),
+    redemptions: later.redemptions.filter(({ record }) => !known.has(record)).map(row => ({ ...row, state: 'open' })),
+  }
+}
 
 /** Audits the books of the auditor in a directory. */
 export function auditIn(output: Output): Promise<Audit> {
@@ -110,14 +120,13 @@ export function auditIn(output: Output): Promise<Audit> {
 export async function reconcile(output: Output, auditNow: () => Promise<Audit>): Promise<Reconciled> {
   const audit = await auditNow()
   const others = await othersBooks(output, audit)
-  const reconciled = compareAll(audit, others, new Set())
+  const reconciled = compareAll(audit, others, { settlements: [], redemptions: [] })
   if (reconciled.checks.slice(audit.checks.length).every(({ holds }) => holds)) return reconciled
-  const newer = digestsIn(await auditNow())
-  for (const digest of digestsIn(audit)) newer.delete(digest)
-  return compareAll(audit, others, newer)
+  return compareAll(audit, others, ordersSince(audit, await auditNow()))
 }
 
-function compareAll(audit: Audit, { banks, vendors, unchecked }: OthersBooks, newer: ReadonlySet<string>): Reconciled {
+function compareAll(audit: Audit, { banks, vendors, unchecked }: OthersBooks, since: Orders): Reconciled {
+  const newer = new Set(since.settlements.map(({ payload }) => payload))
   const ofVendors = [...vendors].map(([name, sales]) =>
     vendorCheck(
       audit,
@@ -125,13 +134,9 @@ function compareAll(audit: Audit, { banks, vendors, unchecked }: OthersBooks, ne
       sales.filter(({ payment }) => !newer.has(payment)),
     ),
   )
-  const ofBanks = [...banks].flatMap(([name, books]) =>
-    bankChecks(audit, name, {
-      ...books,
-      transfers: books.transfers.filter(({ payload }) => !newer.has(payload)),
-      redemptions: books.redemptions.filter(({ record }) => !newer.has(record)),
-    }),
-  )
+  const settlements = [...audit.settlements, ...since.settlements]
+  const redemptions = [...audit.redemptions, ...since.redemptions]
+  const ofBanks = [...banks].flatMap(([name, books]) => bankChecks({ ...audit, settlements, redemptions }, name, books))
   const checks = [...audit.checks, ...ofBanks, ...ofVendors.map(({ check }) => check)]
   const sales = ofVendors.reduce((sum, { open }) => sum + open, 0)
   const openTransfers = audit.settlements.filter(({ state }) => state === 'open').map(({ transfer }) => transfer)
