@@ -71,10 +71,13 @@ export function paysVendor(
 }
 
 /** Returns whether a lost store has paid for a payment that this one has given up, and has not booked. */
-export const isUnbooked = ({ home, store, money }: Context, { payload, signer }: Transfer): boolean =>
-  store.payments.authorization(payload)?.statement.reason === storeLost &&
-  !money.settlement(payload) &&
-  !home.members.isRetired(signer, Date.now())
+export function isUnbooked({ home, store, money }: Context, { payload, signer, amount }: Transfer): boolean {
+  if (store.payments.authorization(payload)?.statement.reason !== storeLost || money.settlement(payload)) return false
+  const kept = store.payments.presented(payload)
+  // anything else may be a thief's, and must not pass for a settlement
+  if (!kept || home.members.isRetired(signer, Date.now())) return false
+  return amount <= totalOf(factsOf(kept.payment, home.members).worth)
+}
 
 /** Checks no signature. Throws `malformed`. */
 const isApproval = (shown: unknown): boolean =>

@@ -128,10 +128,10 @@ export class MoneyStore {
       yield this.#readSettlement(toHex(key.subarray(1)), row)
   }
 
-  /** Returns whether a settlement has ordered the same as this transfer. */
+  /** Returns whether a settlement has ordered this transfer, or more for the same vendor. */
   isOrdered({ payload, bank, payee, amount }: Transfer): boolean {
     const own = this.settlement(payload)?.transfer?.statement
-    return own?.bank === bank && own.amount === amount && bytesEqual(own.payee, payee)
+    return own?.bank === bank && own.amount >= amount && bytesEqual(own.payee, payee)
   }
 
   /**

@@ -53,8 +53,8 @@ const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
 export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
   const { store, money, home } = context
   const unknown = await paidBefore(context, parts)
-  const open = unknown.filter(({ statement }) => !isDecided(store, statement.payload))
-  const paid: Paid = new Map(open.map(transfer => [transfer.statement.payload, transfer]))
+  const undecided = unknown.filter(({ statement }) => !isDecided(store, statement.payload))
+  const paid: Paid = new Map(undecided.map(transfer => [transfer.statement.payload, transfer]))
   const lost = await store.lostBlocks()
   // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
   // outside any block; payments that it accepted may be dated slightly ahead
@@ -65,14 +65,14 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
   const elsewhere = [...paid.values()].filter(({ statement }) => !store.payments.authorization(statement.payload))
   const unbooked = unknown.filter(({ statement }) => isUnbooked(context, statement))
   const strays = unknown.filter(({ statement }) => isStray(context, statement))
-  const booksStrays = await money.replaceStrays(home.own.bank, strays)
+  const strayRows = await money.replaceStrays(home.own.bank, strays)
   await context.write([
     ...unbooked.map(transfer => bookPaid(parts, transfer)),
     ...elsewhere.flatMap(transfer => takeUpTransfer(parts, transfer)),
     ...(await forgetWaiting(context, parts, paid)),
     {
       operations: [
-        ...booksStrays,
+        ...strayRows,
         store.putRecovery({ at, isComplete: true }),
         store.putUncheckedSince(undefined),
         store.putAwaitsSales(true),

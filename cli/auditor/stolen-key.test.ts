@@ -169,6 +169,22 @@ async function differences(auditor: Auditor): Promise<string[]> {
   return checks.flatMap(({ faults }) => faults)
 }
 
+it('does not take a transfer of more than a payment is worth for that of a lost store', async () => {
+  const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const robbed = await world.auditor({ withholding: 0 }, store)
+  const user = await world.user(1)
+  const payment = world.pay(user, user.tokens)
+  await robbed.close()
+  const recovered = await world.auditorAt(robbed.home, store, true)
+  expect(await answersTo(world, recovered, user, [payment])).toEqual(['declined store_lost'])
+  await recovered.close()
+  await transferAsThief(world, robbed.home, world.digest(payment), 500n)
+  const auditor = await world.auditorAt(robbed.home, store, true)
+  world.onClose(() => auditor.close())
+  expect(await differences(auditor)).toEqual([expect.stringContaining('nothing here, 500 there')])
+})
+
 it('shows a theft behind an open transfer, for as long as its own bank lists it', async () => {
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
@@ -182,6 +198,8 @@ it('shows a theft behind an open transfer, for as long as its own bank lists it'
   await transferAsThief(world, robbed.home, digest, 500n)
   expect(await differences(robbed)).toEqual([expect.stringContaining('nothing here, 500 there')])
   const madeUp = { ...robbed.context.money.settlement(digest)!.transfer!.statement, bank: 'bank-2' }
+  const own = { ...madeUp, bank: 'bank' }
+  expect([0n, 1n, 2n].map(amount => robbed.context.money.isOrdered({ ...own, amount }))).toEqual([true, true, false])
   await robbed.close()
 
   const home = await rekey(world, robbed.home)
