@@ -37,6 +37,15 @@ function compare(check: string, what: string, ours: readonly Row[], theirs: read
 }
 
 function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
+  const { check } = books
+  return [
+    ...(check ? [checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults)] : []),
+    ...transferChecks(audit, bank, books),
+    redemptionCheck(audit, bank, books),
+  ]
+}
+
+function transferChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
   const ordered = (state: SettledRow['state']): Row[] =>
     audit.settlements
       .filter(row => row.state === state && row.bank === bank)
@@ -48,6 +57,18 @@ function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
     .map(({ payload, payee, amount }): Row => [`${payload} to ${payee}`, amount])
     // in flight until the bank's reply arrives; anything else for that payment may be a thief's
     .filter(([key, amount]) => open.get(key) !== amount)
+  const paid = compare(`${bank} has paid vendors what was transferred`, 'payment', ordered('paid'), transfers)
+  if (strays.size === 0) return [paid]
+  const lost = compare(
+    `${bank} has paid under revoked keys what is booked as lost`,
+    'payment',
+    [...strays],
+    books.transfers.filter(({ payload }) => strays.has(payload)).map(({ payload, amount }) => [payload, amount]),
+  )
+  return [paid, lost]
+}
+
+function redemptionCheck(audit: Audit, bank: string, books: BankBooks): Check {
   const redeemed = (state: RedeemedRow['state']): Row[] =>
     audit.redemptions
       .filter(row => row.state === state && row.bank === bank)
@@ -57,19 +78,7 @@ function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
     .map(({ record, amount }): Row => [record, amount])
     // the bank shows more than is due until it has repaid the holder
     .filter(([record, amount]) => !due.has(record) || BigInt(amount) < BigInt(due.get(record)!))
-  const { check } = books
-  const lost = compare(
-    `${bank} has paid under revoked keys what is booked as lost`,
-    'payment',
-    [...strays],
-    books.transfers.filter(({ payload }) => strays.has(payload)).map(({ payload, amount }) => [payload, amount]),
-  )
-  return [
-    ...(check ? [checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults)] : []),
-    compare(`${bank} has paid vendors what was transferred`, 'payment', ordered('paid'), transfers),
-    ...(strays.size > 0 ? [lost] : []),
-    compare(`${bank} has paid for what was redeemed`, 'block', redeemed('redeemed'), redemptions),
-  ]
+  return compare(`${bank} has paid for what was redeemed`, 'block', redeemed('redeemed'), redemptions)
 }
 
 function vendorCheck(audit: Audit, vendor: string, sales: readonly SaleRow[]): { check: Check; open: number } {
