@@ -110,6 +110,10 @@ export class PaymentStore {
     return row && readStatement(new Reader(row), 'authorization')
   }
 
+  hasFinalAnswer(payload: Digest): boolean {
+    return (this.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
+  }
+
   putAuthorization(authorization: SignedStatement<Authorization>): WriteOp {
     const key = actorKey(actorPrefixes.authorization, authorization.statement.payload)
     return put(key, writeStatement(new Writer(256), authorization).finish())

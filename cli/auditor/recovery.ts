@@ -19,7 +19,7 @@ import { isUnbooked, paysVendor } from './lost-payments.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
-import type { AuditorStore, KeptOpenPayment, LostBlock, TakenPayment } from './store.ts'
+import type { KeptOpenPayment, LostBlock, TakenPayment } from './store.ts'
 
 interface RulingParts {
   readonly settling: Settling
@@ -33,9 +33,6 @@ interface RecoveryParts extends RulingParts {
 /** What the bank has paid vendors for this auditor, by payment, unless the store has that payment's final answer. */
 type Paid = ReadonlyMap<Digest, SignedStatement<Transfer>>
 
-const isDecided = (store: AuditorStore, payload: Digest): boolean =>
-  (store.payments.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
-
 /**
  * Returns whether a transfer is booked as lost. Until its key is revoked it is not, so that reconciling reveals the theft.
  * Any other bank could list what it has never paid.
@@ -44,7 +41,9 @@ const isStray = ({ home, money }: Context, transfer: Transfer): boolean =>
   transfer.bank === home.own.bank && home.members.isRevoked(transfer.signer) && !money.isOrdered(transfer)
 
 const isMissing = (context: Context, transfer: Transfer): boolean =>
-  !isDecided(context.store, transfer.payload) || isUnbooked(context, transfer) || isStray(context, transfer)
+  !context.store.payments.hasFinalAnswer(transfer.payload) ||
+  isUnbooked(context, transfer) ||
+  isStray(context, transfer)
 
 const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
   (own.bankLimits.get(members.bankOf(bank)?.name ?? '') ?? 0n) > 0n
@@ -53,7 +52,7 @@ const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
 export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
   const { store, money, home } = context
   const unknown = await paidBefore(context, parts)
-  const undecided = unknown.filter(({ statement }) => !isDecided(store, statement.payload))
+  const undecided = unknown.filter(({ statement }) => !store.payments.hasFinalAnswer(statement.payload))
   const paid: Paid = new Map(undecided.map(transfer => [transfer.statement.payload, transfer]))
   const lost = await store.lostBlocks()
   // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
@@ -279,7 +278,7 @@ async function forgetWaiting({ store, home }: Context, parts: RecoveryParts, pai
   for (const user of await store.users()) {
     const inBlock = store.block(user, store.user(user)!.last.number + 1)?.sequences ?? []
     for (const { sequence, digest, payment } of await store.openPayments(user)) {
-      if (inBlock.includes(sequence) || isDecided(store, digest)) continue
+      if (inBlock.includes(sequence) || store.payments.hasFinalAnswer(digest)) continue
       const transfer = paid.get(digest)
       if (transfer && paysVendor(home, transfer.statement, payment.worth, [toHex(payment.vendor)])) {
         changes.push(...takeUpTransfer(parts, transfer, payment))

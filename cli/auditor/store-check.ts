@@ -136,7 +136,7 @@ export class StoreCheck {
       return false
     if (isUnbooked(this.#context, transfer)) return true
     // any other final answer will do, since a recovery could not change it
-    return (store.payments.authorization(payload)?.statement.answer ?? 'pending') === 'pending'
+    return !store.payments.hasFinalAnswer(payload)
   }
 
   async close(): Promise<void> {
