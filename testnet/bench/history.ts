@@ -1,16 +1,22 @@
-// What a long history costs: throughput, store and memory by the number of tokens that the ledger knows.
+// What a long history costs: throughput, store and memory by the number of tokens that the ledger knows. Each length has
+// a network of its own. They get the same load in short turns, because a machine's speed changes within a minute.
 import { randomFillSync } from 'node:crypto'
-import { rounded } from '../../cli/shared/statistics.ts'
+import { unlessAborted } from '../../cli/shared/interrupt.ts'
+import { partsOf } from '../../cli/shared/parts.ts'
+import { percentile, rounded } from '../../cli/shared/statistics.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Progress } from '../network/network.ts'
-import { onBenchNetwork } from './bench-network.ts'
+import { type BenchNetwork, openBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { fullLoad } from './throughput.ts'
 
 const published = [100_000, 1_000_000, 10_000_000]
-const { tokensPerSecondMax, blocksInFlight } = fullLoad
+const { blocksInFlight } = fullLoad
+const tokensPerTurn = 80_000
+/** About as long as a turn takes on two cores. */
+const turnSeconds = 2
 const megabyte = 1_000_000
 
 /** Tokens that nobody will spend. To the ledger, a hash of nothing is like any other. */
@@ -19,36 +25,102 @@ function* unspent(tokens: number): Generator<Uint8Array> {
     yield randomFillSync(new Uint8Array(Math.min(left, limits.publicationTokens) * 32))
 }
 
+/** A network with a history, and the blocks of each of its turns. */
+interface Ledger {
+  readonly tokens: number
+  readonly bench: BenchNetwork
+  readonly turns: readonly Uint8Array[][]
+}
+
+/** Gives each ledger these turns. Returns the tokens per second of each turn, by ledger. */
+async function takeTurns(
+  ledgers: readonly Ledger[],
+  from: number,
+  to: number,
+  signal: AbortSignal,
+): Promise<number[][]> {
+  const rates = ledgers.map((): number[] => [])
+  const order = [...ledgers.entries()]
+  for (let turn = from; turn < to; turn++) {
+    for (const [at, { bench, turns }] of order) {
+      const end = bench.measure()
+      const load = new BlockLoad(bench.auditor, turns[turn]!.values(), { inFlight: blocksInFlight })
+      await unlessAborted(signal, load.ended)
+      rates[at]!.push((load.decided * tokensPerBlock) / end().seconds)
+    }
+    // a store may still be compacting in the next one's turn, so that is not always the same one
+    order.push(...order.splice(1).reverse())
+  }
+  return rates
+}
+
+/** Rows for the largest store and memory among a ledger's validators. */
+async function sizeRows({ tokens, bench }: Ledger): Promise<BenchRow[]> {
+  const processes = bench.network.files.validators.map(({ name }) => bench.network.processes.get(name)!)
+  const metrics = await Promise.all(processes.map(({ run }) => readMetrics(run.http)))
+  const row = (what: string, metric: string): BenchRow => ({
+    operation: `${what} of a validator, ${tokens} tokens published`,
+    value: rounded(Math.max(...metrics.map(of => of.get(metric) ?? 0)) / megabyte),
+    unit: 'MB',
+  })
+  return [row('store', 'mupib_store_bytes'), row('memory', 'process_resident_memory_bytes')]
+}
+
+/** Measures the turns after the warm-up. The validators' CPU time includes what they do between their turns. */
+async function rateRows(
+  ledgers: readonly Ledger[],
+  from: number,
+  to: number,
+  signal: AbortSignal,
+): Promise<BenchRow[]> {
+  const ends = ledgers.map(({ bench }) => bench.measure())
+  const rates = await takeTurns(ledgers, from, to, signal)
+  return ledgers.flatMap(({ tokens }, at) => {
+    const cpuSeconds = [...ends[at]!().cpu].reduce((sum, [name, used]) => (name === 'client' ? sum : sum + used), 0)
+    const ratios = rates[at]!.map((rate, turn) => rate / rates[0]![turn]!)
+    const ratioAt = (share: number): number => rounded(percentile(ratios, share)!, 2)
+    const rate = {
+      operation: `tokens finalized, ${tokens} tokens published`,
+      value: rounded(percentile(rates[at]!, 0.5)!),
+      unit: 'tokens/s',
+      cpuSecondsPerMillionTokens: rounded((cpuSeconds / ((to - from) * tokensPerTurn)) * 1e6, 2),
+      detail: `and ${to * tokensPerTurn} for the load`,
+    }
+    const ratio = {
+      operation: `throughput with ${tokens} tokens, of that with ${published[0]}`,
+      value: ratioAt(0.5),
+      unit: 'ratio',
+      detail: `median of ${ratios.length} turns, ${ratioAt(0)} to ${ratioAt(1)}`,
+    }
+    return at === 0 ? [rate] : [rate, ratio]
+  })
+}
+
 /** Rows for each length of history: tokens finalized per second, and the largest store and memory of a validator. */
 export async function benchHistory(
   { seconds, warmUp, validators }: BenchOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  return onBenchNetwork(validators, progress, signal, async bench => {
-    const blocks = await prepareBlocks(bench, warmUp + seconds * published.length, tokensPerSecondMax, progress)
-    const rest = blocks.values()
-    const detail = `and ${blocks.length * tokensPerBlock} for the load`
-    let known = 0
-    const rows: BenchRow[] = []
-    for (const total of published) {
-      progress(`publishing up to ${total} tokens`)
-      await bench.publish(unspent(total - known))
-      known = total
-      const load = new BlockLoad(bench.auditor, rest, { inFlight: blocksInFlight })
-      if (rows.length === 0) await load.pass(warmUp, signal)
-      const rate = await load.rate(seconds, signal)
-      await load.stop(signal)
-      const processes = bench.network.files.validators.map(({ name }) => bench.network.processes.get(name)!)
-      const metrics = await Promise.all(processes.map(({ run }) => readMetrics(run.http)))
-      const most = (name: string): number => rounded(Math.max(...metrics.map(of => of.get(name) ?? 0)) / megabyte)
-      const among = `${known} tokens published`
-      rows.push(
-        { operation: `tokens finalized, ${among}`, value: rounded(rate), unit: 'tokens/s', detail },
-        { operation: `store of a validator, ${among}`, value: most('mupib_store_bytes'), unit: 'MB' },
-        { operation: `memory of a validator, ${among}`, value: most('process_resident_memory_bytes'), unit: 'MB' },
-      )
+  const coldTurns = Math.ceil(warmUp / turnSeconds)
+  const allTurns = coldTurns + Math.ceil(seconds / turnSeconds)
+  const opened: BenchNetwork[] = []
+  try {
+    const ledgers: Ledger[] = []
+    for (const tokens of published) {
+      const bench = await openBenchNetwork(validators, progress, signal)
+      opened.push(bench)
+      progress(`publishing ${tokens} tokens`)
+      await bench.publish(unspent(tokens))
+      const blocks = await prepareBlocks(bench, allTurns, tokensPerTurn, progress)
+      ledgers.push({ tokens, bench, turns: [...partsOf(blocks, tokensPerTurn / tokensPerBlock)] })
     }
-    return rows
-  })
+    progress(`warming up: ${coldTurns} turns for each network`)
+    await takeTurns(ledgers, 0, coldTurns, signal)
+    progress(`measuring: ${allTurns - coldTurns} turns for each network`)
+    const rows = await rateRows(ledgers, coldTurns, allTurns, signal)
+    return [...rows, ...(await Promise.all(ledgers.map(sizeRows))).flat()]
+  } finally {
+    await Promise.all(opened.map(bench => bench.close()))
+  }
 }
