@@ -27,10 +27,8 @@ export const storeLimits = {
   readAheadBytes: 256 * KiB,
   /** Bytes of waiting writes that are joined into one batch. */
   joinedBatchBytes: 8 * MiB,
-  /** Verified inner pages of the state tree in memory (about 0.7 kB each). */
-  innerPagesCached: 65_536,
-  /** Verified buckets of the state tree in memory (about 0.9 kB each). */
-  bucketPagesCached: 32_768,
+  /** Bytes of verified pages of the state tree in memory. Ten million published tokens have about 12 MiB of them. */
+  pageBytesCached: 32 * MiB,
   /** Bytes of verified state rows in memory. */
   rowBytesCached: 8 * MiB,
 } as const

@@ -4,11 +4,11 @@
 import { LRUCache } from 'lru-cache'
 import { toLatin1 } from '../../proto/bytes.ts'
 import { assert } from '../../proto/errors.ts'
-import { createLru } from '../lru.ts'
 import type { Database, WriteOp } from './database.ts'
 import { CorruptionError } from './errors.ts'
 import { statePageKey, stateRowKey } from './keys.ts'
 import { storeLimits } from './limits.ts'
+import { PageCache } from './page-cache.ts'
 import {
   childHash,
   childNumber,
@@ -48,8 +48,7 @@ type IsLasting = (key: Uint8Array, row: Uint8Array, isBeside: (key: Uint8Array) 
 export interface StateCacheOptions {
   /** Names rows that are expected to stay as they are. They are seldom read soon, so they are cached only once they are. */
   readonly isLasting?: IsLasting
-  readonly innerPagesCached?: number
-  readonly bucketPagesCached?: number
+  readonly pageBytesCached?: number
   readonly rowBytesCached?: number
 }
 
@@ -59,8 +58,7 @@ export class StateBase {
   readonly #database: Database
   readonly #isLasting: IsLasting
   #root: HashText
-  readonly #innerPages: LRUCache<number, Page>
-  readonly #buckets: LRUCache<number, Page>
+  readonly #pages: PageCache
   readonly #rows: LRUCache<string, Row>
   // Committed, but perhaps not written yet.
   readonly #unwrittenPages = new Map<number, Page>()
@@ -71,8 +69,7 @@ export class StateBase {
     this.#database = database
     this.#isLasting = options.isLasting ?? (() => false)
     this.#root = toLatin1(root)
-    this.#innerPages = createLru(options.innerPagesCached ?? storeLimits.innerPagesCached)
-    this.#buckets = createLru(options.bucketPagesCached ?? storeLimits.bucketPagesCached)
+    this.#pages = new PageCache(options.pageBytesCached ?? storeLimits.pageBytesCached)
     this.#rows = new LRUCache({
       maxSize: options.rowBytesCached ?? storeLimits.rowBytesCached,
       sizeCalculation: ({ key, row }) => key.length + row.length + rowOverheadBytes,
@@ -120,12 +117,12 @@ export class StateBase {
   }
 
   /**
-   * Returns the page with a number, at `depth` above `keyHash`, which must have the expected hash. Throws
-   * CorruptionError.
+   * Returns the page with a number, at `depth` above `keyHash`, which must have the expected hash. The next commit
+   * may overwrite its bytes. Throws CorruptionError.
    */
   page(number: number, depth: number, keyHash: HashText, expected: HashText): Page {
-    const known = this.#innerPages.get(number) ?? this.#buckets.get(number) ?? this.#unwrittenPages.get(number)
-    if (known !== undefined) return known
+    const known = this.#pages.get(number) ?? this.#unwrittenPages.get(number)?.bytes
+    if (known !== undefined) return toPage(depth, keyHash, known)
     const bytes = this.#database.get(statePageKey(depth, keyHash))
     if (bytes === undefined)
       throw new CorruptionError('store is damaged: a page of the state tree is missing', { depth })
@@ -134,9 +131,8 @@ export class StateBase {
         depth,
       })
     }
-    const page = toPage(depth, keyHash, bytes)
-    this.#keep(number, page)
-    return page
+    this.#pages.set(number, bytes)
+    return toPage(depth, keyHash, bytes)
   }
 
   /**
@@ -154,7 +150,7 @@ export class StateBase {
     }
     for (const [number, page] of pages) {
       ops.push({ type: 'put', key: statePageKey(page.depth, page.sample), value: page.bytes })
-      this.#keep(number, page)
+      this.#pages.set(number, page.bytes)
       this.#unwrittenPages.set(number, page)
     }
     this.#root = root
@@ -166,14 +162,5 @@ export class StateBase {
       }
     }
     return { ops, written }
-  }
-
-  #keep(number: number, page: Page): void {
-    if (isBucket(page.bytes)) this.#buckets.set(number, page)
-    else {
-      this.#innerPages.set(number, page)
-      // It may have been a bucket until it was split.
-      this.#buckets.delete(number)
-    }
   }
 }

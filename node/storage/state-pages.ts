@@ -37,7 +37,7 @@ const innerBytes = 1 + childCount * hashBytes
 /** Stands for an empty subtree, and is the root of an empty tree. */
 export const emptyHash: HashText = '\0'.repeat(hashBytes)
 
-/** A page. Never changed once it is hashed. */
+/** A page. Whoever changes one that is hashed makes a copy. */
 export interface Page {
   readonly depth: number
   /** The page as stored and hashed: tag, then entries or child hashes. */

@@ -131,7 +131,7 @@ describe('overlays', () => {
     fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 12 }), fc.constantFrom(1, 3, 1000), async (steps, cached) => {
         const database = createMemoryDatabase()
-        const options = { innerPagesCached: cached, bucketPagesCached: cached, rowBytesCached: 300 * cached }
+        const options = { pageBytesCached: 300 * cached, rowBytesCached: 300 * cached }
         const tree = createStateTree(database, emptyStateRoot, options)
         let live: { view: StateView; rows: Rows; ancestors: StateView[] }[] = [
           { view: tree.final, rows: new Map(), ancestors: [] },
@@ -189,7 +189,7 @@ describe('a database that lies', () => {
 
   /** Checks that every answer is right or a CorruptionError; returns how many were errors. */
   function readAll(database: MemoryDatabase, root: Uint8Array): number {
-    const caches = { innerPagesCached: 1, bucketPagesCached: 1, rowBytesCached: 1 }
+    const caches = { pageBytesCached: 1, rowBytesCached: 1 }
     const { final } = createStateTree(database, root, caches)
     let errors = 0
     for (const [key, value] of [...present, ...absent.map((key): [number, undefined] => [key, undefined])]) {
