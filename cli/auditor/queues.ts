@@ -396,7 +396,8 @@ export class Queues {
 
   /** Plans to send a queue before its tokens can expire. */
   #planFlush({ state }: User): void {
-    // a flush in progress will send them; if the ledger refused one, an operator has to repeat it
+    // A flush in progress will send them. A refused block would be refused again under this certificate, and a start
+    // with another one plans anew.
     if (state.isFlushing || state.refusal !== undefined) return
     for (const { facts } of state.queue) {
       if (sendBy(facts) >= this.#flushAt) continue
