@@ -18,6 +18,7 @@ import { Accusations } from './accusations.ts'
 import { Authorizations, type SignedAuthorization } from './authorizations.ts'
 import { Channels } from './channels.ts'
 import { type AuditorHome, Context } from './context.ts'
+import { DoubtedApprovals } from './doubted-approvals.ts'
 import { BankExposure } from './exposure.ts'
 import { Findings } from './findings.ts'
 import { FrozenTransfers } from './frozen-transfers.ts'
@@ -57,6 +58,7 @@ interface Parts {
   readonly banks: BankExposure
   readonly outbox: Outbox
   readonly settling: Settling
+  readonly doubted: DoubtedApprovals
   readonly authorizations: Authorizations
   readonly accusations: Accusations
   readonly queues: Queues
@@ -83,7 +85,7 @@ export class Auditor {
   private constructor(parts: Parts) {
     this.#parts = parts
     this.storeCheck = new StoreCheck(parts.context, parts.checks)
-    this.frozen = new FrozenTransfers(parts.context, parts.outbox, parts.settling)
+    this.frozen = new FrozenTransfers(parts.context, parts.outbox, parts.settling, parts.doubted)
     this.home = parts.context.home
     this.context = parts.context
     this.checks = parts.checks
@@ -260,7 +262,8 @@ async function openOnLedger(context: Context, client: LedgerClient): Promise<Omi
   const authorizations = new Authorizations(context)
   const findings = new Findings(context)
   const queues = new Queues(context, { client, book, banks, settling, authorizations, findings })
-  const intake = new Intake(context, { checks, queues, authorizations, findings, settling })
+  const doubted = new DoubtedApprovals(context, settling, authorizations)
+  const intake = new Intake(context, { checks, queues, authorizations, findings, settling, doubted })
   const accusations = new Accusations(context, findings, client, checks)
   const channels = new Channels(context, client)
   return {
@@ -271,6 +274,7 @@ async function openOnLedger(context: Context, client: LedgerClient): Promise<Omi
     banks,
     outbox,
     settling,
+    doubted,
     authorizations,
     accusations,
     queues,

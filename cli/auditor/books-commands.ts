@@ -103,6 +103,7 @@ export function addFrozen(auditor: Command): void {
             { head: 'vendor', cell: row => String(row.vendor) },
             { head: 'amount', cell: row => String(row.amount), right: true },
             { head: 'received', cell: row => String(row.received ?? '-'), right: true },
+            { head: 'booked', cell: row => (row.isBooked ? 'yes' : 'no') },
           ]),
         )
       })

@@ -1,11 +1,14 @@
 // Transfers that the auditor owes only because of an approval, a transfer or a block under a key that is revoked by now.
 // A lost store may have signed it, or a thief. Nothing tells them apart, so the operator has each paid or cancelled.
+// Approvals that were shown only after the revocation (doubted-approvals.ts) are listed and ruled on here as well.
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { Context } from './context.ts'
+import type { DoubtedApprovals } from './doubted-approvals.ts'
 import type { BlockOf, Settlement } from './money-store.ts'
 import type { Outbox } from './outbox.ts'
+import { wholeShareOf } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import { bookedOf, signedOf, transactionsOf } from './store.ts'
 
@@ -16,6 +19,8 @@ export interface FrozenTransfer {
   readonly amount: bigint
   /** What the payment's tokens have brought; undefined while no decided block has it. */
   readonly received: bigint | undefined
+  /** False for a doubted approval, which the books do not count as owed. */
+  readonly isBooked: boolean
 }
 
 export type Ruling = 'pay' | 'cancel'
@@ -30,21 +35,29 @@ export class FrozenTransfers {
   readonly #context: Context
   readonly #outbox: Outbox
   readonly #settling: Settling
+  readonly #doubted: DoubtedApprovals
 
-  constructor(context: Context, outbox: Outbox, settling: Settling) {
+  constructor(context: Context, outbox: Outbox, settling: Settling, doubted: DoubtedApprovals) {
     this.#context = context
     this.#outbox = outbox
     this.#settling = settling
+    this.#doubted = doubted
   }
 
   async list(): Promise<FrozenTransfer[]> {
-    const frozen = this.#outbox.frozen()
-    const decided = await this.#decided(frozen)
-    return frozen.map(({ payload, vendorName, transfer }) => ({
+    const { withholdingBp } = this.#context.home.own
+    const doubted = await this.#doubted.list()
+    const rows = [
+      ...this.#outbox.frozen().map(row => ({ ...row, amount: row.transfer!.statement.amount, isBooked: true })),
+      ...doubted.map(row => ({ ...row, amount: wholeShareOf(row.worth, withholdingBp), isBooked: false })),
+    ]
+    const decided = await this.#decided(rows.map(({ payload }) => payload))
+    return rows.map(({ payload, vendorName, amount, isBooked }) => ({
       payment: payload,
       vendor: vendorName,
-      amount: transfer!.statement.amount,
+      amount,
       received: decided.get(payload)!.reduce<bigint | undefined>((sum = 0n, { received }) => sum + received, undefined),
+      isBooked,
     }))
   }
 
@@ -54,39 +67,53 @@ export class FrozenTransfers {
    */
   async rule(payment: Digest, ruling: Ruling): Promise<Ruled> {
     const settlement = this.#outbox.frozen().find(({ payload }) => payload === payment)
-    if (!settlement) throw notFrozen(payment)
-    const paid = await this.#outbox.paidFor(settlement)
-    const ruled = paid ? 'paid_already' : ruling === 'pay' ? 'released' : 'cancelled'
-    const blocks = ruled === 'released' ? undefined : await this.#blocksOf(settlement)
-    // another ruling may have come first
-    const taken = this.#outbox.takeOut(settlement)
-    if (!taken) throw notFrozen(payment)
-    const change = blocks ? this.#settling.replace(settlement, paid, blocks) : this.#settling.release(settlement)
-    await this.#context.write([taken, change])
+    const ruled = await (settlement ? this.#ruleOnBooked(settlement, ruling) : this.#ruleOnDoubted(payment, ruling))
     this.#context.log({ kind: 'transfer_unfrozen', payload: payment, ruled })
     // a command that has opened the store itself would close it before the bank knows
     await this.#outbox.settled()
     return ruled
   }
 
+  async #ruleOnBooked(settlement: Settlement, ruling: Ruling): Promise<Ruled> {
+    const paid = await this.#outbox.paidFor(settlement)
+    const ruled = paid ? 'paid_already' : ruling === 'pay' ? 'released' : 'cancelled'
+    const blocks = ruled === 'released' ? undefined : await this.#blocksOf(settlement.payload)
+    // another ruling may have come first
+    const taken = this.#outbox.takeOut(settlement)
+    if (!taken) throw notFrozen(settlement.payload)
+    const change = blocks ? this.#settling.replace(settlement, paid, blocks) : this.#settling.release(settlement)
+    await this.#context.write([taken, change])
+    return ruled
+  }
+
+  async #ruleOnDoubted(payment: Digest, ruling: Ruling): Promise<Ruled> {
+    if (!this.#context.money.doubtedApproval(payment)) throw notFrozen(payment)
+    const blocks = ruling === 'pay' ? await this.#blocksOf(payment) : undefined
+    // another ruling may have come first
+    const doubted = this.#doubted.open(payment)
+    if (!doubted) throw notFrozen(payment)
+    await this.#context.write(blocks ? this.#doubted.pay(doubted, blocks) : [this.#doubted.cancel(doubted)])
+    return blocks ? 'released' : 'cancelled'
+  }
+
   /** Returns the blocks whose books count the transfer, and all that were being decided during the search. */
-  async #blocksOf(settlement: Settlement): Promise<BlockOf[]> {
-    const user = this.#userOf(settlement)
+  async #blocksOf(payment: Digest): Promise<BlockOf[]> {
+    const user = this.#userOf(payment)
     const next = (): number => (this.#context.store.user(user)?.last.number ?? 0) + 1
     const first = next()
-    const found = (await this.#decided([settlement])).get(settlement.payload)!
+    const found = (await this.#decided([payment])).get(payment)!
     return [...found, ...Array.from({ length: next() - first + 1 }, (_, at) => ({ user, number: first + at }))]
   }
 
-  #userOf({ payload }: Settlement): string {
-    return toHex(this.#context.store.payments.presented(payload)!.payment.holder)
+  #userOf(payment: Digest): string {
+    return toHex(this.#context.store.payments.presented(payment)!.payment.holder)
   }
 
   /** Finds the payments in the blocks of their users: an approval names no later block, and a thief may repeat them. */
-  async #decided(frozen: readonly Settlement[]): Promise<Map<Digest, Decided[]>> {
+  async #decided(payments: readonly Digest[]): Promise<Map<Digest, Decided[]>> {
     const { money, store } = this.#context
-    const found = new Map(frozen.map(({ payload }): [Digest, Decided[]] => [payload, []]))
-    for (const user of new Set(frozen.map(settlement => this.#userOf(settlement))))
+    const found = new Map(payments.map((payment): [Digest, Decided[]] => [payment, []]))
+    for (const user of new Set(payments.map(payment => this.#userOf(payment))))
       for await (const { number } of money.blockBooks(user)) {
         const kept = store.blockAnswer(user, number)!
         const transactions = transactionsOf(kept)

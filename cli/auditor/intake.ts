@@ -27,6 +27,7 @@ import { UnpaidStorage } from '../shared/unpaid-storage.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
 import { factsOf, staticRefusal } from './check.ts'
 import type { Change, Context } from './context.ts'
+import type { DoubtedApprovals } from './doubted-approvals.ts'
 import { totalOf } from './exposure.ts'
 import type { FindingKind, Findings } from './findings.ts'
 import { LostPayments } from './lost-payments.ts'
@@ -45,6 +46,7 @@ export interface IntakeParts {
   readonly authorizations: Authorizations
   readonly findings: Findings
   readonly settling: Settling
+  readonly doubted: DoubtedApprovals
 }
 
 const refuse = (

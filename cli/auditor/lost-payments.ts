@@ -11,6 +11,7 @@ import type { PresentedPayment } from '../shared/payment.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
 import { factsOf, staticRefusal } from './check.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
+import type { DoubtedApprovals } from './doubted-approvals.ts'
 import { totalOf } from './exposure.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
@@ -22,6 +23,7 @@ interface LostPaymentParts {
   readonly queues: Queues
   readonly authorizations: Authorizations
   readonly settling: Settling
+  readonly doubted: DoubtedApprovals
 }
 
 /** What happens to a payment of a lost store. */
@@ -30,6 +32,8 @@ export interface LostPayment {
   readonly approval: SignedAuthorization | undefined
   /** True if its tokens are in no block yet and may go into one. */
   readonly isOpen: boolean
+  /** True if the tokens are given up, and the operator has yet to hear that the vendor shows an approval. */
+  readonly isDoubted?: boolean
 }
 
 /** How long the ledger may take to decide a block, in milliseconds. */
@@ -39,15 +43,20 @@ const decisionMsMax = 60_000
 const isInTime = ({ tokens }: PresentedPayment): boolean =>
   tokens.every(({ group }) => Date.now() + decisionMsMax < group.expiry)
 
-/** Returns what somebody shows if this auditor signed it and it is about this payment; undefined otherwise. */
+/**
+ * Returns what somebody shows if this auditor signed it and it is about this payment; undefined otherwise. A revoked or
+ * expired key counts only if the caller says so.
+ */
 export function ownStatement<K extends 'authorization' | 'transfer'>(
   home: AuditorHome,
   kind: K,
   shown: unknown,
   digest: Digest,
+  { mayBeRetired } = { mayBeRetired: false },
 ) {
+  const toldBy = mayBeRetired ? 'auditor' : 'another'
   try {
-    return shown === undefined ? undefined : readAuditorStatement(kind, shown, home, home.name, digest, 'another')
+    return shown === undefined ? undefined : readAuditorStatement(kind, shown, home, home.name, digest, toldBy)
   } catch (error) {
     if (error instanceof MupibError) return undefined
     throw error
@@ -110,9 +119,16 @@ export class LostPayments {
     if (known && known.statement.reason !== storeLost) return undefined
     const approval = ownStatement(this.#context.home, 'authorization', shown?.authorization, digest)
     if (approval?.statement.answer === 'approved') return { approval, isOpen: !known && this.#isUsable(payment) }
-    return !known && payment.time <= this.#context.store.recoveredAt()
-      ? { approval: undefined, isOpen: false }
-      : undefined
+    if (!known && payment.time > this.#context.store.recoveredAt()) return undefined
+    const isDoubted = this.#showsRetiredApproval(digest, payment, shown?.authorization)
+    return !known || isDoubted ? { approval: undefined, isOpen: false, isDoubted } : undefined
+  }
+
+  /** Returns whether a vendor shows, for the first time, an approval that would hold if its key did. */
+  #showsRetiredApproval(digest: Digest, payment: PresentedPayment, shown: unknown): boolean {
+    const { home } = this.#context
+    if (!this.#parts.doubted.isNew(digest) || staticRefusal(payment, home)) return false
+    return ownStatement(home, 'authorization', shown, digest, { mayBeRetired: true })?.statement.answer === 'approved'
   }
 
   /**
@@ -127,10 +143,10 @@ export class LostPayments {
     const { home, money, store } = this.#context
     const { transfer, shownUnder } = money.settlement(payload) ?? {}
     const worth = totalOf(factsOf(payment, home.members).worth)
-    const isDoubted = transfer
+    const isUnpaid = transfer
       ? !paysVendor(home, transfer.statement, worth, certifiedKeys(vendor))
       : shownUnder !== undefined && home.members.isRevoked(shownUnder)
-    if (!isDoubted) return false
+    if (!isUnpaid) return false
     const decided = store.blockAnswer(toHex(payment.holder), block)
     // an unsigned copy consumes the tokens, too, but they can be spent again
     const verdict = decided && signedOf(decided).find(transaction => transaction.payload === payload)
@@ -149,27 +165,32 @@ export class LostPayments {
   /** Restores a payment as `find` returned it. Throws `rate_limited`. */
   take(
     digest: Digest,
-    { approval, isOpen }: LostPayment,
+    { approval, isOpen, isDoubted }: LostPayment,
     { shown }: Presented,
     kept: KeptPayment,
     vendor: Certificate,
   ): void {
-    const { authorizations, settling, queues } = this.#parts
+    const { authorizations, settling, queues, doubted } = this.#parts
     const { payment } = kept
     const { store, money, home } = this.#context
     const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
+    const facts = factsOf(payment, home.members)
+    const worth = totalOf(facts.worth)
+    const known = authorizations.known(digest)
     if (!approval) {
-      void this.#context.write([keep, authorizations.rule(digest, { answer: 'declined', reason: storeLost })])
+      const declined =
+        known?.statement.answer === 'declined'
+          ? authorizations.keep(known)
+          : authorizations.rule(digest, { answer: 'declined', reason: storeLost })
+      void this.#context.write([keep, declined, ...(isDoubted ? [doubted.note(digest, vendor, worth)] : [])])
       return
     }
     this.#context.salesWindow.noteSale()
     const user = toHex(payment.holder)
     const payee = toHex(vendor.facts.publicKey)
-    const facts = factsOf(payment, home.members)
-    const worth = totalOf(facts.worth)
     const ordered = ownStatement(home, 'transfer', shown?.transfer, digest)
     const transfer = ordered && certifiedKeys(vendor).includes(toHex(ordered.statement.payee)) ? ordered : undefined
-    const isKnown = authorizations.known(digest)?.statement.answer === 'approved'
+    const isKnown = known?.statement.answer === 'approved'
     const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
     const changes = (): Change[] => [
       keep,

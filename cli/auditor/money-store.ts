@@ -38,6 +38,11 @@ export interface Settlement {
   readonly transfer: SignedStatement<Transfer> | undefined
 }
 
+/** A payment that is settled only if the operator says so (doubted-approvals.ts). */
+export interface DoubtedApproval extends Pick<Settlement, 'payload' | 'vendor' | 'vendorName' | 'worth'> {
+  readonly isCancelled: boolean
+}
+
 /** Names a transfer: each bank pays at most once for a payment. */
 export type TransferAt = Pick<Transfer, 'payload' | 'bank'>
 
@@ -86,6 +91,11 @@ export interface Redeemed {
 const encode = (value: unknown): Uint8Array => new TextEncoder().encode(toJson(value))
 
 const bigintOf = (value: unknown): bigint => BigInt(String(value))
+
+function readDoubted(row: Uint8Array): DoubtedApproval {
+  const doubted = decodeJson<DoubtedApproval>(row)
+  return { ...doubted, worth: bigintOf(doubted.worth) }
+}
 
 const redeemedKey = ({ user, number, bank }: Omit<OpenRedemption, 'amount'>): Uint8Array =>
   actorKey(actorPrefixes.redeemed, user, number, Buffer.from(bank))
@@ -153,6 +163,20 @@ export class MoneyStore {
       const { statement } = statementFromJson('transfer', decodeJson(row))
       if (!this.isOrdered(statement)) yield statement
     }
+  }
+
+  doubtedApproval(payload: Digest): DoubtedApproval | undefined {
+    const row = this.#database.get(actorKey(actorPrefixes.doubtedApproval, payload))
+    return row && readDoubted(row)
+  }
+
+  async *doubtedApprovals(): AsyncGenerator<DoubtedApproval> {
+    for await (const [, row] of this.#database.iterate(actorRange(actorPrefixes.doubtedApproval)))
+      yield readDoubted(row)
+  }
+
+  putDoubtedApproval(doubted: DoubtedApproval): WriteOp {
+    return put(actorKey(actorPrefixes.doubtedApproval, doubted.payload), encode(doubted))
   }
 
   async vendorTotals(): Promise<Map<string, VendorTotals>> {

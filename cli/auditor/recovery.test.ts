@@ -15,6 +15,7 @@ import { BankStore } from '../bank/store.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { auditBooks } from '../testing/audit.ts'
+import { rekey } from '../testing/auditor.ts'
 import { endMember, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, restoreCopy, userKey } from '../testing/homes.ts'
 import { loseReplies } from '../testing/lost-replies.ts'
@@ -94,6 +95,24 @@ it('vendors keep their money though bank and auditor are both lost', async () =>
   await openAccounts()
   auditor = await world.restartAuditor(wipe, true)
   await eventually(async () => expect([earned(), await faults(auditor)]).toEqual([8n, []]), 15_000, 500)
+})
+
+it('a vendor hears that its approval is doubted after the auditor has lost key and store, and can be paid', async () => {
+  const { home } = await world.auditor(20)
+  const { till, logged } = await world.till('kiosk')
+  const wallet = await world.wallet('alice')
+  await openAccount(world.bank, world.net, 'user', 'alice', 30)
+  await openAccount(world.bank, world.net, 'auditor', 'auditor', 10_000, keyOf('auditor'))
+  await wallet.withdraw(10)
+  // without an account, the kiosk stays unpaid
+  await buy(wallet, 10n)
+  const auditor = await world.restartAuditor(store => rekey(world, home).then(() => wipe(store)), true)
+  await until(() => logged.includes('approval_doubted'), 15_000)
+
+  await openAccount(world.bank, world.net, 'vendor', 'kiosk')
+  const [doubted] = await auditor.frozen.list()
+  await auditor.frozen.rule(doubted!.payment, 'pay')
+  expect([world.bank.account(toHex(till.home.key.publicKey)).balance, await faults(auditor)]).toEqual([8n, []])
 })
 
 it('vendors keep what a bank had paid after its copy was made, though their auditor has ended', async () => {

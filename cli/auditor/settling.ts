@@ -153,6 +153,10 @@ export class Settling {
     return this.#settlement(payload)?.vendorName === ''
   }
 
+  isSettled(payload: Digest): boolean {
+    return this.#settlement(payload) !== undefined
+  }
+
   #settlement(payload: Digest): Settlement | undefined {
     return this.#recent.get(payload) ?? this.#context.money.settlement(payload)
   }

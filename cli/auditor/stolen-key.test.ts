@@ -3,17 +3,14 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
-import { seedOfName } from '../../node/testing/client.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
 import { signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { statementToText } from '../shared/authorization.ts'
-import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import type { Output } from '../shared/output.ts'
@@ -21,7 +18,7 @@ import { type PresentedPayment, readSignedParts } from '../shared/payment.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
 import { auditBooks } from '../testing/audit.ts'
-import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
+import { AuditorWorld, rekey, said, type TestUser } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { altered } from '../testing/homes.ts'
 import { run } from '../testing/in-process.ts'
@@ -42,17 +39,6 @@ async function startWorld(money?: bigint): Promise<AuditorWorld> {
   const world = await AuditorWorld.start(money)
   onTestFinished(() => world.close())
   return world
-}
-
-/** Revokes an auditor's key and gives it another. */
-async function rekey(world: AuditorWorld, { dir, fingerprint }: AuditorHome, revokes = true): Promise<AuditorHome> {
-  const seed = seedOfName('next key')
-  const { certificate } = await identify(world.net, 'auditor', 'auditor', signingKeyFromSeed(seed))
-  if (revokes) revoke(world.net, fingerprint)
-  admit(world.net, certificate)
-  writeKeyFile(path.join(dir, 'key.json'), seed)
-  fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
-  return openAuditorHome(dir)
 }
 
 it('pays only for what the tokens in the thief’s blocks bring, whatever their dates', async () => {
@@ -490,7 +476,7 @@ it.for([
     const { auditor, digest, received } = await afterShowing({ amount })
     expect(received()).toBe(0n)
     expect(await auditor.frozen.list()).toEqual([
-      { payment: digest, vendor: 'vendor-1', amount: amount ?? 2n, received: 0n },
+      { payment: digest, vendor: 'vendor-1', amount: amount ?? 2n, received: 0n, isBooked: true },
     ])
   },
 )
@@ -627,7 +613,7 @@ it('tells its operator of a frozen transfer, and pays it when told to', async ()
   writeRunFile(path.join(dir, 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
   const typed = async (...words: string[]) => (await run('auditor', ...words, '--no-json', '--dir', dir)).output
   expect(await typed('status')).toMatch(/^open transfers +1 \(.*1 frozen: see "mupib auditor frozen list"\)$/m)
-  expect(await typed('frozen', 'list')).toMatch(new RegExp(`^${digest} +vendor-1 +10 +2$`, 'm'))
+  expect(await typed('frozen', 'list')).toMatch(new RegExp(`^${digest} +vendor-1 +10 +2 +yes$`, 'm'))
   const flush = async () => (await run('auditor', 'flush', '--dir', dir)).exitCode
   expect(await flush()).toBe(1)
   expect(await typed('frozen', 'pay', digest)).toMatch(/^released/)

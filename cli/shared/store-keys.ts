@@ -72,6 +72,7 @@ export const actorPrefixes = {
   staleBooks: 0x4d, // user (32), number (8) → nothing; a payment of this block was restored after its books were made
   bankRevocations: 0x4e, // name of a bank → how many of its certificates were revoked when all orders were last repeated
   strayTransfer: 0x4f, // payload digest (32), name of a bank → a transfer under a revoked key that it has paid, and that no settlement orders
+  doubtedApproval: 0xa0, // payload digest (32) → the vendor that has shown an approval of it under a retired key, and whether that was cancelled
   accusation: 0x42, // SHA-256 of a finding (32) → the evidence made from it
 
   sale: 0x50, // payload digest (32) → an accepted payment, with the presentation that the vendor signed

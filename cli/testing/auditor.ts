@@ -1,11 +1,17 @@
 // Two auditors and a bank that serves, with scripted validators, and vendors and users with certificates, accounts
 // and tokens, for tests.
+
+import * as fs from 'node:fs'
+import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database } from '../../node/storage/database.ts'
+import { seedOfName } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { certificateToPem } from '../../proto/certificates.ts'
 import type { GenesisLimits } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { type Presentation, type SignedStatement, signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Auditor } from '../auditor/auditor.ts'
@@ -16,9 +22,10 @@ import { auditorOperations } from '../auditor/operations.ts'
 import type { Presented } from '../auditor/payment-store.ts'
 import { createAuditorServer } from '../auditor/service.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { writeKeyFile } from '../shared/files.ts'
 import type { Identity } from '../shared/identity.ts'
 import { type PresentedPayment, paymentDigest, userPaymentToJson } from '../shared/payment.ts'
-import { identify, openAccount } from './bank.ts'
+import { admit, identify, openAccount, revoke } from './bank.ts'
 import { BankWorld, type Founded, foundBank } from './bank-world.ts'
 import { payWith, type PaymentParts as SignedParts, writeHome } from './homes.ts'
 
@@ -141,6 +148,17 @@ export class AuditorWorld extends BankWorld {
     const authorization = await auditor.intake.present(this.presented(user, payment, vendor), vendor.certificate)
     return { payment, digest: this.digest(payment), said: said(authorization) }
   }
+}
+
+/** Revokes an auditor's key and gives it another. */
+export async function rekey(world: BankWorld, { dir, fingerprint }: AuditorHome, revokes = true): Promise<AuditorHome> {
+  const seed = seedOfName('next key')
+  const { certificate } = await identify(world.net, 'auditor', 'auditor', signingKeyFromSeed(seed))
+  if (revokes) revoke(world.net, fingerprint)
+  admit(world.net, certificate)
+  writeKeyFile(path.join(dir, 'key.json'), seed)
+  fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
+  return openAuditorHome(dir)
 }
 
 async function isEmpty(database: Database): Promise<boolean> {

@@ -216,11 +216,11 @@ export class PartyWorld extends BankWorld {
   }
 
   /** Stops the first auditor, does something to its files, and starts it again. */
-  async restartAuditor(meanwhile: (store: string) => void, recover = false): Promise<Auditor> {
+  async restartAuditor(meanwhile: (store: string) => unknown, recover = false): Promise<Auditor> {
     const { auditor, server } = this.#auditors.get('auditor')!
     await server.close()
     await auditor.close()
-    meanwhile(auditor.home.store)
+    await meanwhile(auditor.home.store)
     return this.#serveAuditor(auditor.home.dir, recover)
   }
 

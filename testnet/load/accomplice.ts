@@ -16,6 +16,7 @@ import { createOutsider, type Market, type Outsider, present, statementAt } from
 import { Purse } from './purse.ts'
 
 export class Accomplice {
+  static readonly vendor = 'accomplice'
   readonly #vendor: Outsider
   readonly #user: WalletHome
 
@@ -27,7 +28,7 @@ export class Accomplice {
   /** Has the authority certify the vendor, and a user who signs its payments. */
   static async create(files: NetworkFiles): Promise<Accomplice> {
     await createWallet(files.dir, 'straw-user')
-    return new Accomplice(await createOutsider(files, 'accomplice'), openWalletHome(files.dir, 'straw-user'))
+    return new Accomplice(await createOutsider(files, Accomplice.vendor), openWalletHome(files.dir, 'straw-user'))
   }
 
   /** That user's key, in hex. */

@@ -44,7 +44,7 @@ export interface BooksSeen {
   readonly issued: readonly BankRow[]
   /** Orders that are open for their users, although the bank has filled them. */
   readonly filled: ReadonlySet<string>
-  /** Serials of the tokens that users spent through an auditor that was removed, maybe before it had sent them. */
+  /** Serials of the tokens that users spent and an auditor may never send: it was removed, or has doubted its approval. */
   readonly abandoned: readonly string[]
   readonly accounts: MoneySeen['books']
   readonly insurance: readonly Extract<Seen, { type: 'insurance' }>[]
@@ -88,10 +88,26 @@ async function filledOrders(
   return filled
 }
 
-async function abandonedTokens({ auditors }: Market, users: readonly WalletShopper[]): Promise<string[]> {
+/** Has the operators pay the approvals that vendors show under retired keys. Returns their payments. */
+export async function payDoubted({ auditors }: Market): Promise<string[]> {
+  const paid: string[] = []
+  for (const auditor of auditors.values())
+    for (const { payment } of await auditor<{ readonly payment: string }[]>('GET', '/frozen')) {
+      await auditor('POST', `/frozen/${payment}/pay`, {})
+      paid.push(payment)
+    }
+  return paid
+}
+
+async function abandonedTokens(
+  { auditors }: Market,
+  users: readonly WalletShopper[],
+  doubted: readonly string[],
+): Promise<string[]> {
   const abandonedBy = async (user: WalletShopper): Promise<string[]> =>
     (await user.payments())
-      .filter(({ state, payment }) => eventOf(state) === 'spend' && !auditors.has(payment.auditor))
+      .filter(({ state }) => eventOf(state) === 'spend')
+      .filter(({ digest, payment }) => !auditors.has(payment.auditor) || doubted.includes(digest))
       .flatMap(({ payment }) => payment.tokens.map(token => serialOf(user.wallet.home, token)))
   return (await Promise.all(users.map(abandonedBy))).flat()
 }
@@ -136,11 +152,12 @@ async function accountsOf(
   )
 }
 
-/** Asks banks and auditors for their books. Throws where one of them does not answer. */
+/** Asks banks and auditors for their books. `doubted` is what `payDoubted` has returned. Throws where one of them does not answer. */
 export async function readBooks(
   network: Market,
   { shoppers, honest }: Pick<PurchaseLoad, 'shoppers' | 'honest'>,
   revoked: ReadonlySet<string>,
+  doubted: readonly string[],
   signal: AbortSignal,
 ): Promise<BooksSeen> {
   const issued = (await Promise.all([...network.banks].map(issuedBy))).flat()
@@ -163,7 +180,7 @@ export async function readBooks(
   )
   const [filled, abandoned] = await Promise.all([
     filledOrders(network, shoppers, issued),
-    abandonedTokens(network, honest),
+    abandonedTokens(network, honest, doubted),
   ])
   return { issued, filled, abandoned, accounts, insurance }
 }

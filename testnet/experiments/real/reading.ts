@@ -16,7 +16,7 @@ import { stolenIn } from '../checkers/inquiry.ts'
 import type { EngineOptions } from '../engine.ts'
 import type { HistoryEvent } from '../history.ts'
 import { changesCertificate } from '../manifest.ts'
-import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
+import { type BooksSeen, countMoney, flushAll, payDoubted, readBooks, readVerdicts } from './books.ts'
 import type { RealRun } from './engine.ts'
 import { readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
 
@@ -100,8 +100,9 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
 /** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
 async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen> {
   const { context, purchases } = run
+  const doubted: string[] = []
   for (let attempt = 1; ; attempt++) {
-    const all = await readBooks(marketOf(run), purchases, run.field.revoked, signal)
+    const all = await readBooks(marketOf(run), purchases, run.field.revoked, doubted, signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...context.lost].some(till => name.startsWith(`${till} has delivered`))
@@ -109,6 +110,10 @@ async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen
     const isAgreed = books.accounts.every(({ left, right, fault }) => left === right && fault === undefined)
     if (isAgreed || attempt === bookReadsMax) return books
     await pause(bookPauseMs, signal)
+    for (const payment of await payDoubted(marketOf(run))) {
+      doubted.push(payment)
+      run.recorder.see({ type: 'doubted', payment })
+    }
   }
 }
 

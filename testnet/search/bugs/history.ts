@@ -234,6 +234,6 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'thiefs-bait-approved',
     'a recovered auditor approves every payment for which a thief has transferred nothing',
-    change('cli/auditor/lost-payments.ts', 'if (!isDoubted) return', 'if (!isDoubted || BUG) return'),
+    change('cli/auditor/lost-payments.ts', 'if (!isUnpaid) return', 'if (!isUnpaid || BUG) return'),
   ),
 ]

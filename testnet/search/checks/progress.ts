@@ -36,10 +36,12 @@ const allFinished: Checker = run => {
   const isRemoved = [...eventsOf(run, 'fault')].some(({ action }) => action === 'remove')
   // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
   let isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
+  const doubted = new Set([...eventsOf(run, 'doubted')].map(({ payment }) => payment))
   let pledged = 0
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
     const mayBeLost = at - latencyMs <= healedAt
-    if (isLost && mayBeLost && honest.has(user) && reason.startsWith('vendor:')) pledged += tokens
+    const isGivenUp = reason.startsWith('vendor:') || doubted.has(payment ?? '')
+    if (isLost && mayBeLost && honest.has(user) && isGivenUp) pledged += tokens
     if (outcome !== 'unknown' || reason === notInBackup) continue
     // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
     if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue

@@ -2,6 +2,7 @@
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import type { FrozenTransfer } from '../../../../cli/auditor/frozen-transfers.ts'
 import * as authority from '../../../../cli/authority/authority.ts'
 import { readOwnCertificate } from '../../../../cli/shared/actor-home.ts'
 import { toHex } from '../../../../proto/bytes.ts'
@@ -144,7 +145,9 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
 async function cancelFrozen({ network, recorder }: FaultContext, name: string, accomplice: Accomplice): Promise<void> {
   const paid = await accomplice.collect(network, name)
   const auditor = network.auditors.get(name)!
-  const frozen = await auditor<{ readonly payment: string }[]>('GET', '/frozen')
+  const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
+  // the others are paid once the books show that their vendors have delivered
+  const frozen = listed.filter(({ isBooked, vendor }) => isBooked || vendor === Accomplice.vendor)
   for (const { payment } of frozen) await auditor('POST', `/frozen/${payment}/cancel`, {})
   recorder.see({ type: 'accomplice', user: accomplice.user, paid: String(paid), frozen: frozen.length })
 }

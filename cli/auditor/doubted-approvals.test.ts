@@ -1,0 +1,118 @@
+// An auditor loses its key and its store while a vendor is still unpaid.
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import type { Database } from '../../node/storage/database.ts'
+import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { toHex } from '../../proto/bytes.ts'
+import { type AnswerName, signStatement, statementToJson } from '../../proto/statements.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
+import type { PresentedPayment } from '../shared/payment.ts'
+import { auditBooks } from '../testing/audit.ts'
+import { AuditorWorld, rekey, said, type TestUser } from '../testing/auditor.ts'
+import { decideBlock } from '../testing/bank.ts'
+import { altered } from '../testing/homes.ts'
+import { kept } from '../testing/stores.ts'
+import type { Auditor } from './auditor.ts'
+import type { AuditorHome } from './context.ts'
+import { listedOfVendorMax } from './doubted-approvals.ts'
+import { openAuditorHome } from './home.ts'
+import { booksJson } from './reports.ts'
+
+let world: AuditorWorld
+let former: AuditorHome
+let auditor: Auditor
+let store: Database
+let user: TestUser
+let payment: PresentedPayment
+
+beforeEach(async () => {
+  world = await AuditorWorld.start()
+  former = openAuditorHome(world.home({ withholding: 2_000 }))
+  user = await world.user(5)
+  payment = world.pay(user, user.tokens)
+})
+afterEach(() => world.close())
+
+async function recover(): Promise<void> {
+  store = kept(createMemoryDatabase())
+  auditor = await world.auditorAt(await rekey(world, former), store, true)
+  world.onClose(() => auditor.close())
+}
+
+/** Presents the payment with an answer under the revoked certificate. */
+function show(answer: AnswerName = 'approved', key = former.key) {
+  const heading = { network: former.network, signer: former.fingerprint, payload: world.digest(payment), time: 1 }
+  const signed = signStatement({ kind: 'authorization', ...heading, answer, reason: '', block: 0 }, key)
+  const shown = { authorization: statementToJson(signed) }
+  return auditor.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
+}
+
+const received = (): bigint => world.bank.account(toHex(world.vendor.key.publicKey)).balance
+const brokenChecks = async () => (await auditBooks(auditor)).checks.filter(({ holds }) => !holds)
+const rule = (ruling: 'pay' | 'cancel') => auditor.frozen.rule(world.digest(payment), ruling)
+
+it('owes nothing until its operator says so, then pays once, and leaves the tokens to their holder', async () => {
+  await recover()
+  expect(said(await show())).toBe('declined store_lost')
+  await auditor.close()
+  auditor = await world.auditorAt(auditor.home, store)
+  expect(await auditor.flush()).toMatchObject({ undone: 0 })
+  expect([received(), (await auditBooks(auditor)).settlements]).toEqual([0n, []])
+  expect(await auditor.frozen.list()).toEqual([
+    { payment: world.digest(payment), vendor: 'vendor-1', amount: 4n, isBooked: false },
+  ])
+
+  const rulings = await Promise.allSettled([rule('pay'), rule('pay')])
+  expect(rulings).toMatchObject([{ value: 'released' }, { reason: { code: 'not_found' } }])
+  expect(said(await show())).toBe('approved')
+  await auditor.flush()
+  expect([received(), await auditor.frozen.list(), await brokenChecks()]).toEqual([4n, [], []])
+  expect(auditor.context.store.block(user.key, 1)).toBeUndefined()
+})
+
+it('keeps a cancellation, against a ruling in progress and when the approval is shown again', async () => {
+  await recover()
+  await show()
+  const rulings = await Promise.allSettled([rule('pay'), rule('cancel')])
+  expect(rulings).toMatchObject([{ reason: { code: 'not_found' } }, { value: 'cancelled' }])
+  expect(said(await show())).toBe('declined store_lost')
+  expect([received(), await auditor.frozen.list()]).toEqual([0n, []])
+})
+
+it('covers the loss in a block that it had to take for a thief’s', async () => {
+  payment = world.pay(user, [...user.tokens.slice(1), altered(user.tokens[0]!)])
+  decideBlock(world.net.ledger, user.identity.key, [payment])
+  await recover()
+  const declined = await auditor.authorization(world.digest(payment))
+  expect(await show()).toEqual(declined)
+  expect(await auditor.frozen.list()).toMatchObject([{ amount: 4n, received: 4n }])
+  await rule('pay')
+  expect(await booksJson(auditor)).toMatchObject({ decided: { paid: 4n, received: 4n, covered: 1n } })
+  expect(await brokenChecks()).toEqual([])
+})
+
+it('lists nothing that its key has not approved, or that no store would have', async () => {
+  const overpriced = world.pay(user, user.tokens, { details: { price: 6n } })
+  await recover()
+  await show('approved', keyOf('somebody'))
+  await show('pending')
+  payment = overpriced
+  await expect(rule('pay')).rejects.toMatchObject({ code: 'not_found' })
+  await show()
+  expect(await auditor.frozen.list()).toEqual([])
+})
+
+it('lists an approval beside any number that another vendor shows', async () => {
+  await recover()
+  await show()
+  const { money, store: rows } = auditor.context
+  const digest = world.digest(payment)
+  const [doubted, presented] = [money.doubtedApproval(digest)!, rows.payments.presented(digest)!]
+  const earlier = Array.from({ length: listedOfVendorMax + 1 }, (_, at) => String(at).padStart(64, '0'))
+  await rows.write(
+    earlier.flatMap(payload => [
+      money.putDoubtedApproval({ ...doubted, payload, vendorName: 'accomplice' }),
+      ...rows.payments.putPresented(payload, presented, 'auditor'),
+    ]),
+  )
+  expect((await auditor.frozen.list()).slice(listedOfVendorMax)).toMatchObject([{ vendor: 'vendor-1' }])
+})
