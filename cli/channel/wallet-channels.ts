@@ -159,8 +159,8 @@ export class WalletChannels {
       if (neverOpened.includes(code) && !this.store.certified(channel)) await this.store.drop(channel)
       if (!isOutcomeUnknown(code)) throw error
       // the same command again would open a second channel
-      const what = code === 'stopped' ? 'the opening was interrupted' : message
-      throw new MupibError(code, `${what}, and the bank may hold the money`, {
+      const what = this.#ending.aborted ? 'the opening was interrupted' : message
+      throw new MupibError(code, `${what}; if the bank has taken the money, it holds it for this channel`, {
         ...fields,
         hint: `${hint ? `${hint}; ` : ''}mupib channel open --channel ${channel}`,
         cause: error,

@@ -410,6 +410,12 @@ describe('a channel of a wallet', () => {
     expect(await pair.balances()).toEqual({ client: money, vendor: 0n, escrow: 0n })
   })
 
+  it('is not called interrupted if its bank opens none for now', async () => {
+    const pair = await Pair.start()
+    vi.spyOn(pair.world.bank, 'openChannel').mockRejectedValue(new MupibError('stopped', 'no channels for now'))
+    await expect(pair.open()).rejects.toThrow('no channels for now')
+  })
+
   it('stays a draft, which is in nobody’s way, if the vendor does not sign it', async () => {
     const pair = await Pair.start()
     vi.spyOn(pair.till.channels!, 'accept').mockResolvedValueOnce(new Uint8Array(64))
