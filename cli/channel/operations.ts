@@ -198,7 +198,9 @@ function askVendor<T>(dir: string, vendor: string, method: 'GET' | 'POST', path:
     throw new MupibError('refused', `${vendor} takes no channels`, { hint: 'its config.json has no "channels"' })
   const running = runningService(dir, 'vendor', vendorFolder(vendor))
   if (!running)
-    throw new MupibError('unreachable', `the vendor ${vendor} does not run`, { hint: 'mupib vendor serve starts it' })
+    throw new MupibError('unreachable', `the vendor ${vendor} does not run`, {
+      hint: `mupib vendor serve --vendor ${vendor} starts it`,
+    })
   return ownService(identityOf(home), running.http)(method, path)
 }
 

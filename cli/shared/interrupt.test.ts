@@ -90,7 +90,7 @@ it('says how to finish an order that is interrupted at the bank', async () => {
     throw new MupibError('stopped', 'nobody listens')
   })
   expect([await text(child.stderr), await exit]).toEqual([
-    expect.stringContaining('mupib user recover'),
+    expect.stringContaining('mupib user recover --user alice'),
     [null, 'SIGINT'],
   ])
 })

@@ -14,6 +14,8 @@ export interface CommonOptions {
 
 /** How a command talks to whoever started it. */
 export interface Output extends CommonOptions {
+  /** The wallet that was chosen with --user. */
+  readonly user?: string | undefined
   /** Prints the command's only result: `value` as JSON, or its `text` for people. */
   result<T>(value: T, text: (value: T) => string): void
   /** Prints one item of a stream, as a line of JSON or text. */
@@ -52,22 +54,29 @@ export const printableLine = (text: string): string => escaped(text, /[\p{Cc}\p{
 
 /** Reads a command's common options. JSON is the default if stdout is not a terminal. */
 export function outputOf(command: Command): Output {
-  const options = command.optsWithGlobals<{ dir?: string; json?: boolean; quiet?: boolean; yes?: boolean }>()
+  const options = command.optsWithGlobals<Partial<CommonOptions> & { user?: string }>()
   return createOutput({
     dir: options.dir ?? defaultDir,
     json: options.json ?? process.stdout.isTTY !== true,
     quiet: options.quiet ?? false,
     yes: options.yes ?? false,
+    user: options.user,
   })
 }
 
 export const defaultDir = './.mupib'
 
-function createOutput(options: CommonOptions): Output {
+/** Adds --user to the wallet commands that a text advises. Its author does not know how the wallet was chosen. */
+export const forUser = (text: string, user: string | undefined): string =>
+  user === undefined
+    ? text
+    : text.replace(/mupib (user (?!create)|channel )\w+\b(?! \S+ --user)/g, command => `${command} --user ${user}`)
+
+function createOutput(options: CommonOptions & Pick<Output, 'user'>): Output {
   return {
     ...options,
     result(value, text) {
-      const shown = options.json ? printableJson(toJson(value)) : printable(text(value))
+      const shown = options.json ? printableJson(toJson(value)) : printable(forUser(text(value), options.user))
       if (shown !== '') process.stdout.write(shown.endsWith('\n') ? shown : `${shown}\n`)
     },
     item(value, text) {

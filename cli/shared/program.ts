@@ -1,6 +1,7 @@
 // Helpers for defining commands: examples in the help, actions with their output, numbers as arguments.
 import * as commander from 'commander'
-import { type Output, outputOf } from './output.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { forUser, type Output, outputOf } from './output.ts'
 
 /** Commander's command, with what every one of ours has. */
 export class Command extends commander.Command {
@@ -19,7 +20,16 @@ export class Command extends commander.Command {
 
   /** Sets the action. It gets the output that the common options ask for, then the arguments and the options. */
   does<Given extends unknown[]>(work: (output: Output, ...given: Given) => void | Promise<void>): this {
-    return this.action((...given) => work(outputOf(this), ...(given as Given)))
+    return this.action(async (...given) => {
+      const output = outputOf(this)
+      try {
+        await work(output, ...(given as Given))
+      } catch (error) {
+        if (!output.user || !(error instanceof MupibError) || !error.hint) throw error
+        const { code, message, fields, hint, cause } = error
+        throw new MupibError(code, message, { ...fields, hint: forUser(hint, output.user), cause })
+      }
+    })
   }
 }
 

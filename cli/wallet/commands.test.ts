@@ -208,8 +208,9 @@ it('pay and return say how it went, also by their exit codes', async () => {
   await wallet.withdraw(5)
   const spent = wallet.book.tokensIn('free').slice(2, 3)
   await wallet.close()
+  const whose = ['--dir', wallet.home.dir, '--user', 'alice']
   const user = async (...args: string[]) => {
-    const { exitCode, output, errors } = await run('user', ...args, '--no-json', '--dir', wallet.home.dir)
+    const { exitCode, output, errors } = await run('user', ...args, '--no-json', ...whose)
     return `${exitCode} ${output}${errors}`
   }
   const pay = () => user('pay', '--vendor', 'kiosk', '--item', 'tea')
@@ -217,7 +218,7 @@ it('pay and return say how it went, also by their exit codes', async () => {
   auditor.script = () => 'declined'
   expect(await pay()).toMatch(/^1 rejected: tea .* \(invalid_tokens\); the tokens are free again/)
   till.take = () => Promise.reject(new MupibError('timeout', 'too slow'))
-  expect(await pay()).toMatch(/^3 not known yet: tea .* \(too slow\)/)
+  expect(await pay()).toMatch(/^3 not known yet: tea .* \(too slow\)\. mupib user recover --user alice asks/)
   expect(await user('recover')).toMatch(/^1 entry.*payment +open/s)
   expect(await user('return', '--all', '--count', '1')).toMatch(/^2 .*how many\?/)
   decideBlock(world.net.ledger, wallet.home.key, [payWith(wallet.home.network, wallet.home.key, spent)])
@@ -226,6 +227,7 @@ it('pay and return say how it went, also by their exit codes', async () => {
   expect(await user('return', '--all')).toMatch(/^3 .*does not confirm.*--anyway/)
   expect(await user('return', '--count', '1', '--anyway')).toMatch(/^0 entry/)
   expect(await user('return', '--all', '--anyway')).toMatch(/^1 entry.*^money is left/ms)
+  expect((await run('channel', 'close', ...whose)).errors).toContain('mupib channel open --user alice --vendor')
   world.address('bank', 'http://127.0.0.1:1')
   for (const command of ['return', 'withdraw'])
     expect(await user(command, '--count', '1')).toMatch(/^3 .*nothing was begun/)
