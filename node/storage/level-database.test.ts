@@ -53,7 +53,7 @@ describe('opening', () => {
   test('a folder without a store is made into one only if that is wanted', () =>
     withTempFolder(async folder => {
       const options = { genesisHash, createIfMissing: false }
-      const missing = expect.objectContaining({ code: 'store_missing' })
+      const missing = expect.objectContaining({ code: 'store_missing', hint: expect.stringContaining('start') })
       await expect(openLevelDatabase(folder, options)).rejects.toThrow(missing)
       await expect(openLevelDatabase(join(folder, 'none'), options)).rejects.toThrow(missing)
       expect(await readdir(folder)).toEqual([])

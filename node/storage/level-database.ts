@@ -90,7 +90,10 @@ export async function openLevelDatabase(location: string, options: OpenOptions):
   try {
     const state = await storeFolderState(location)
     if (state !== 'store' && options.createIfMissing === false) {
-      throw new MupibError('store_missing', `there is no store in ${location}`, { location })
+      throw new MupibError('store_missing', `there is no store in ${location}`, {
+        location,
+        hint: 'check "store" in the config; if the path is right, start its owner first, which creates the store',
+      })
     }
     if (state === 'missing') makeFolder(location)
   } catch (error) {
