@@ -4,6 +4,7 @@ import { parseAmount } from '../../proto/money.ts'
 import { underWay } from '../shared/interrupt.ts'
 import { type Column, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
+import { naming } from './errors.ts'
 import type { AccountJson, StatementOfJson, StatementRowJson } from './json.ts'
 import { withBank } from './lazy.ts'
 
@@ -75,7 +76,7 @@ function addCash(bank: Command, kind: 'deposit' | 'debit', about: string): void 
       await withBank(output, async operations => {
         const account = await accountOf(operations, output.dir, user)
         const { account: after, bookedBefore } = await underWay(output, hint, () =>
-          operations[kind](account, amount, reference),
+          operations[kind](account, amount, reference).catch(naming(account, user)),
         )
         const what = bookedBefore
           ? `nothing has moved: "${reference}" was booked at ${bookedBefore}`
@@ -101,7 +102,8 @@ function addStatement(bank: Command): void {
       ])
       await withBank(output, async operations => {
         if (user !== undefined) {
-          const statement = await operations.statement(await accountOf(operations, output.dir, user))
+          const account = await accountOf(operations, output.dir, user)
+          const statement = await operations.statement(account).catch(naming(account, user))
           if (options.csv === true) process.stdout.write(statementToCsv(statement))
           else output.result(statement, statementText)
           return

@@ -73,7 +73,7 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     fs.writeFileSync(path.join(net.dir, 'new.pem'), certificateToPem(certificate))
     await run('deposit', 'bob', '1', '--reference', 'repeated later')
     const early = await mupib('bank', 'deposit', path.join(net.dir, 'new.pem'), '1', '--dir', net.dir)
-    expect(early.errors).toContain('no_account')
+    expect(early.errors).toMatch(/no_account.*new\.pem has no account.*bank open \S*new\.pem/)
     const { key } = await run<{ key: string }>('open', path.join(net.dir, 'new.pem'))
     await run('deposit', 'bob', '1', '--reference', 'repeated later')
     expect(await run('deposit', 'bob', '7')).toMatchObject({ key, balance: '8' })

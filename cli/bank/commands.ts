@@ -6,6 +6,7 @@ import { underWay } from '../shared/interrupt.ts'
 import { pairs, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import { addAccountCommands } from './account-commands.ts'
+import { naming } from './errors.ts'
 import { withBank } from './lazy.ts'
 import type { ServeOptions } from './serve.ts'
 
@@ -68,7 +69,7 @@ function addIssue(bank: Command): void {
             ({ publication }) => `${options.count} tokens in publication ${publication}, not published yet`,
           )
         }
-      })
+      }).catch(naming(request.holder, user))
     })
 }
 

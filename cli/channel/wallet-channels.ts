@@ -16,6 +16,7 @@ import {
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type ChannelStatus, channelStage } from '../../proto/verdict.ts'
+import { naming } from '../bank/errors.ts'
 import { isOutcomeUnknown, toMupibError } from '../shared/errors.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { isDigest } from '../shared/payment.ts'
@@ -148,6 +149,8 @@ export class WalletChannels {
     const { channel } = await draftChannel(this.store, drafted, home.key.publicKey, { name, url })
     try {
       return await this.goOn(channel)
+        .catch(naming(toHex(home.key.publicKey), home.name))
+        .catch(naming(toHex(publicKey), name))
     } catch (error) {
       const { code, message, hint, fields } = toMupibError(error)
       if (!isOutcomeUnknown(code) && this.store.certified(channel))

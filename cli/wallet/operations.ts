@@ -11,6 +11,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { randomSeed } from '../../proto/keys.ts'
 import { isName } from '../../proto/records.ts'
+import { naming } from '../bank/errors.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { parseJsonFile, readBytes, readConfig, statOf, writeAtomic } from '../shared/files.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -58,7 +59,7 @@ export async function withWallet(
 ): Promise<void> {
   const wallet = await openInTurn(dir, user)
   try {
-    await work(wallet)
+    await work(wallet).catch(naming(toHex(wallet.home.key.publicKey), wallet.home.name))
   } finally {
     await wallet.close()
   }
