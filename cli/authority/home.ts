@@ -7,8 +7,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
-import { limits } from '../../proto/limits.ts'
-import { readBytes, statOf } from '../shared/files.ts'
+import { statOf } from '../shared/files.ts'
 
 export interface AuthorityHome {
   readonly folder: string
@@ -41,16 +40,6 @@ function folderOf(dir: string): string {
 function sharedFile(folder: string, name: string): string {
   const own = join(folder, name)
   return statOf(own) ? own : join(folder, '..', name)
-}
-
-/** Reads a certificate file. Throws `bad_certificate` with its name, `permission`. */
-export function readCertificate(file: string): Certificate {
-  const bytes = readBytes(file, 'bad_certificate', 4 * limits.certificateBytes)
-  try {
-    return parseCertificate(Buffer.from(bytes).toString('utf8'))
-  } catch (cause) {
-    throw new MupibError('bad_certificate', `${file}: ${(cause as Error).message}`, { cause })
-  }
 }
 
 /** Opens the authority's folder. Throws `bad_config`, `bad_genesis`, `bad_key`, `bad_certificate`, `permission`. */

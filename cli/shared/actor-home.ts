@@ -202,10 +202,11 @@ export function checkUnexpired({ certificate: { name, role, facts } }: Pick<Part
 
 /** Reads a certificate file. Throws `bad_certificate`, `permission`. */
 export function readOwnCertificate(file: string): Certificate {
-  const pem = Buffer.from(readBytes(file, 'bad_certificate', 64 * 1024)).toString('utf8')
+  const hint = 'a certificate is a file such as FOLDER/certificate.pem'
+  const pem = Buffer.from(readBytes(file, 'bad_certificate', 64 * 1024, hint)).toString('utf8')
   try {
     return parseCertificate(pem)
   } catch (cause) {
-    throw new MupibError('bad_certificate', `${file} is no certificate in PEM`, { cause })
+    throw new MupibError('bad_certificate', `${file}: ${(cause as Error).message}`, { hint, cause })
   }
 }

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readIdentity } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { parseSerial } from '../../proto/serial.ts'
+import { readOwnCertificate } from './actor-home.ts'
 import { FieldReader } from './config.ts'
 import { durationMs, ratePerSecond } from './durations.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
@@ -70,6 +71,9 @@ describe('files', () => {
     fs.writeFileSync(path.join(dir, 'x'), '{')
     expect(() => readJson(path.join(dir, 'x'), 'bad_genesis')).toThrow(withCode('bad_genesis'))
     expect(() => readBytes(path.join(dir, 'x'), 'bad_input', 0)).toThrow('has 1 bytes where at most 0')
+    expect(() => readOwnCertificate(dir)).toThrow(
+      expect.objectContaining({ message: `${dir} is a folder`, hint: expect.stringContaining('certificate.pem') }),
+    )
     // a member's file or a return comes from somebody else
     writeAtomic(path.join(dir, 'x'), '{"name":{"toString":1}}')
     expect(() => readJson(path.join(dir, 'x'), 'bad_input')).toThrow(withCode('bad_input'))

@@ -49,7 +49,9 @@ export function removeIfEmpty(folder: string): void {
 /** Reads a file's bytes. Throws the given code if it is missing, `permission` if it may not be read. */
 export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?: string): Uint8Array {
   try {
-    const size = statSync(file).size
+    const stats = statSync(file)
+    if (stats.isDirectory()) throw new MupibError(code, `${file} is a folder`, { hint: hint ?? 'name a file in it' })
+    const { size } = stats
     if (size > bytesMax) throw new MupibError(code, `${file} has ${size} bytes where at most ${bytesMax} are allowed`)
     return readFileSync(file)
   } catch (error) {
