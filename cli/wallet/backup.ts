@@ -26,7 +26,6 @@ const backupFormat = 'mupib-wallet/1'
 
 /** The contents of a backup. */
 export interface Backup {
-  readonly createdAt: number
   readonly network: Digest
   readonly name: string
   readonly certificate: Certificate
@@ -159,8 +158,9 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
     return rows
   })
   const settings = fields.object('settings')
+  // only for whoever looks into the file
+  fields.text('createdAt')
   const backup: Backup = {
-    createdAt: Date.parse(fields.text('createdAt')),
     network,
     name: fields.text('name'),
     certificate: parseCertificate(certificateBytes(fields.text('certificate'))),
@@ -188,13 +188,13 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
  * nothing.
  */
 export async function fillStore(store: WalletStore, backup: Backup, now: number): Promise<void> {
-  const { groups, tokens, entries, createdAt, settings, formerAuditors } = backup
+  const { groups, tokens, entries, settings, formerAuditors } = backup
   const operations: WriteOp[] = [
     ...groups.map(group => store.putGroup(group)),
     ...tokens.map(token => store.putChange({ name: tokenName(token), token, state: token.state })),
     ...entries.flatMap(entry => store.putEntry(entry)),
     store.putTotals({ ...noTotals, received: tokens.length }),
-    store.putRestoration({ restoredAt: now, backedUpAt: createdAt, auditors: [settings.auditor, ...formerAuditors] }),
+    store.putRestoration({ restoredAt: now, auditors: [settings.auditor, ...formerAuditors] }),
   ]
   await store.write(operations)
 }

@@ -111,11 +111,9 @@ export class WalletBook {
 
   /** Treats the store as restored at a time, in milliseconds since 1970. Returns how many tokens became unchecked. */
   async doubt(restoredAt: number): Promise<number> {
-    let backedUpAt = 0
-    for await (const { time } of this.store.newest(Number.POSITIVE_INFINITY)) backedUpAt = Math.max(backedUpAt, time)
     // of every bank, since the wallet may go back to a former one
     const free = [...this.#tokens.values()].filter(({ state }) => state.kind === 'free')
-    this.#restoration = { restoredAt, backedUpAt, auditors: this.auditorsToAsk }
+    this.#restoration = { restoredAt, auditors: this.auditorsToAsk }
     await this.apply({ type: 'doubt', tokens: free }, [this.store.putRestoration(this.#restoration)])
     return free.length
   }

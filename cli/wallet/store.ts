@@ -14,7 +14,6 @@ import { noTotals, type OwnToken, type TokenChange, type TokenState, type Totals
 /** When a wallet was restored, and how old the backup was. Times in milliseconds since 1970. */
 export interface Restoration {
   readonly restoredAt: number
-  readonly backedUpAt: number
   /** Those through which the original wallet may have paid. Earlier versions did not keep them. */
   readonly auditors?: readonly string[]
 }
