@@ -8,7 +8,6 @@ import {
   finalView,
   isInWindow,
   leaderAt,
-  type Signing,
   sameBallot,
   wasAssistedLately,
 } from './state.ts'
@@ -78,11 +77,6 @@ function isVoteWanted(core: Core, vote: Vote, now: number): boolean {
 export interface CoreStatus {
   readonly view: number
   readonly leader: number
-  readonly finalHeight: number
-  readonly finalView: number
-  readonly signing: Signing
-  readonly signFrom: number
-  readonly proposed: boolean
   /** Why this node does not vote for the proposal yet. */
   readonly held: string | undefined
   /** How long the view may take. */
@@ -99,17 +93,12 @@ export interface CoreStatus {
 }
 
 export function statusOf(core: Core): CoreStatus {
-  const { view, signing, signFrom } = core
+  const { view } = core
   const round = core.rounds.get(view)
   const validators = [...Array(core.config.validators).keys()]
   return {
     view,
     leader: leaderAt(core, view),
-    finalHeight: core.final.block.header.height,
-    finalView: finalView(core),
-    signing,
-    signFrom,
-    proposed: round?.proposal !== undefined,
     held: core.held?.reason,
     timeoutMs: viewTimeoutMs(core),
     pendingSince: core.pending.size > 0 ? core.pendingSince : undefined,

@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest'
 import { zeroDigest } from '../proto/hash.ts'
 import { heldVotesOf } from './queries.ts'
-import { cloneCore, journalKeep, step } from './simplex.ts'
 import { bounds } from './state.ts'
 import {
   certificate,
@@ -396,41 +395,10 @@ describe('a finalized block that the journal lacks', () => {
 })
 
 describe('8f: the journal', () => {
-  test('keeps what is above the final view, the votes of that view, and what every start needs', () => {
-    const keep = journalKeep(two)
-    const kept: JournalEntry[] = [
-      ownVote(0, 'finalize', two),
-      ownVote(0, 'notarize', three),
-      { type: 'ownProposal', proposal: proposal(three) },
-      { type: 'block', block: three },
-      seen('notarize', three),
-      { type: 'newestVotes', validator: 1, held: held(1, vote(1, 'notarize', one)) },
-      { type: 'signFrom', view: 1 },
-      { type: 'suspended', view: 1 },
-    ]
-    const pruned: JournalEntry[] = [
-      ownVote(0, 'finalize', one),
-      { type: 'ownProposal', proposal: proposal(one) },
-      { type: 'block', block: two },
-      seen('notarize', two),
-    ]
-    expect(kept.filter(keep)).toEqual(kept)
-    expect(pruned.filter(keep)).toEqual([])
-  })
-
   test('holds no certificate of a view that the same step made final', () => {
     const lone = new Lone()
     lone.propose(one)
     const written = only(lone.certificate('finalize', one), 'persist').flatMap(({ entries }) => entries)
     expect(written.filter(({ type }) => type === 'certificate')).toEqual([])
   })
-})
-
-test('a clone goes its own way', () => {
-  const lone = new Lone()
-  const twin = cloneCore(lone.core)
-  lone.propose(one)
-  expect(twin.rounds.size).toBe(0)
-  const effects = step(twin, { type: 'proposal', from: 1, proposal: proposal(child(genesis.block, 1)) }, lone.now)
-  expect(only(effects, 'execute')).toHaveLength(1)
 })

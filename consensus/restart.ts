@@ -64,36 +64,6 @@ export function createCore(config: CoreConfig, restored: Restored): Core {
   return core
 }
 
-/** Copies a core, for a twin or for a search over schedules. */
-export function cloneCore(core: Core): Core {
-  const { config, ...state } = core
-  return { config, ...structuredClone(state) }
-}
-
-/** Rule 8f: returns which journal entries to keep once a tip is stored. The others may be deleted. */
-export function journalKeep(tip: Block): (entry: JournalEntry) => boolean {
-  const { view, height } = tip.header
-  return entry => {
-    switch (entry.type) {
-      // Includes the tip's own view: others may still hold these votes as this node's newest, and ask whether it
-      // knows them.
-      case 'ownVote':
-        return entry.vote.view >= view
-      case 'ownProposal':
-        return entry.proposal.block.header.view >= view
-      case 'block':
-        return entry.block.header.height > height
-      case 'certificate':
-        return entry.certificate.view > view
-      case 'newestVotes':
-      case 'signFrom':
-      case 'suspended':
-      case 'pace':
-        return true
-    }
-  }
-}
-
 function ownRecordOf({ tip, journal: entries }: Restored): OwnRecord {
   const ballots = entries.flatMap(entry => (entry.type === 'ownVote' ? [entry.vote] : []))
   const proposals = entries.flatMap(entry => (entry.type === 'ownProposal' ? [entry.proposal.block.digest] : []))

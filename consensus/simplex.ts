@@ -46,7 +46,7 @@
 //     d. until an operator allows it to rejoin and a later view is final. It then signs only in later views, and records
 //        that too.
 //     e. Upon a new link to a peer: send it the newest certificates and own undecided messages.
-//     f. The journal keeps what is above the final view (journalKeep).
+//     f. The journal keeps what is above the final view (node/replica/journal.ts).
 //  9. Upon two different Notarize or Finalize votes or proposals, or both Nullify and Finalize, by one validator in one
 //     view: report evidence. Both Notarize and Nullify are legal, because time may run out after a vote. Votes for a
 //     decided view are ignored.
@@ -108,7 +108,7 @@ import {
 import type { Effect, FinalBlock, Input } from './types.ts'
 import { addWork, armTimer, dropWork, nextRepeat, observeWork, repeatNullify, viewDeadline } from './work.ts'
 
-export { cloneCore, createCore, journalKeep } from './restart.ts'
+export { createCore } from './restart.ts'
 export type { Core } from './state.ts'
 
 /**

@@ -234,11 +234,11 @@ describe('queries', () => {
     const lone = new Lone()
     lone.propose(one)
     lone.vote(2, 'notarize', one, zeroDigest)
-    const { notarized, silent, leader, proposed } = statusOf(lone.core)
+    const { notarized, silent, leader } = statusOf(lone.core)
     expect(notarized.map(({ validator, outcome }) => [validator, outcome === zeroDigest])).toEqual([
       [0, false],
       [2, true],
     ])
-    expect({ silent, leader, proposed }).toEqual({ silent: [1, 3], leader: 1, proposed: true })
+    expect({ silent, leader }).toEqual({ silent: [1, 3], leader: 1 })
   })
 })
