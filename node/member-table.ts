@@ -8,7 +8,6 @@ import type { PeerRole } from './p2p/host.ts'
 
 interface Entry {
   readonly role: PeerRole
-  readonly name: string
   readonly notAfter: number
 }
 
@@ -28,14 +27,13 @@ export class MemberTable {
     const before = this.#entries
     const always = Number.MAX_SAFE_INTEGER
     const entries = new Map<string, Entry>()
-    for (const { name, peerId } of this.#genesis.validators)
-      entries.set(peerId, { role: 'validator', name, notAfter: always })
-    entries.set(this.#genesis.authority.peerId, { role: 'authority', name: 'authority', notAfter: always })
-    for (const { name, role, endedFrom, certificates } of listMembers(state)) {
+    for (const { peerId } of this.#genesis.validators) entries.set(peerId, { role: 'validator', notAfter: always })
+    entries.set(this.#genesis.authority.peerId, { role: 'authority', notAfter: always })
+    for (const { role, endedFrom, certificates } of listMembers(state)) {
       if ((role !== 'bank' && role !== 'auditor') || endedFrom !== 0) continue
       // a key keeps the certificate that lasts longest, which need not be its newest
       for (const { publicKey, deadFrom, notAfter } of [...certificates].sort((a, b) => a.notAfter - b.notAfter))
-        if (deadFrom === 0) entries.set(peerIdOf(publicKey), { role, name, notAfter })
+        if (deadFrom === 0) entries.set(peerIdOf(publicKey), { role, notAfter })
     }
     this.#entries = entries
     return [...before.keys()].filter(peerId => !entries.has(peerId))
@@ -48,9 +46,5 @@ export class MemberTable {
   roleOf(peerId: string): PeerRole | undefined {
     const entry = this.#entries.get(peerId)
     return entry && this.#now() <= entry.notAfter ? entry.role : undefined
-  }
-
-  nameOf(peerId: string): string | undefined {
-    return this.#entries.get(peerId)?.name
   }
 }

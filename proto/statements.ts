@@ -4,7 +4,7 @@
 import { bytesOfHex, Reader, toHex, Writer } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import { type Digest, digestOf } from './hash.ts'
-import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './keys.ts'
+import { type SigningKey, sign, signatureBytes, verify } from './keys.ts'
 import { limits } from './limits.ts'
 
 interface Heading {
@@ -178,12 +178,8 @@ export function signStatement<T extends Statement>(statement: T, key: SigningKey
 }
 
 /** Returns whether the signature holds under the signer's public key. */
-export function verifyStatement(
-  { content, signature }: SignedStatement,
-  publicKey: Uint8Array,
-  check: SignatureCheck = verify,
-): boolean {
-  return check('statementSignature', messageOf(content), publicKey, signature)
+export function verifyStatement({ content, signature }: SignedStatement, publicKey: Uint8Array): boolean {
+  return verify('statementSignature', messageOf(content), publicKey, signature)
 }
 
 /**

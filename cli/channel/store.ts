@@ -5,14 +5,7 @@ import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import { type ChannelClaim, decodeClaim, encodeClaim } from '../../proto/channel/claims.ts'
 import { decodeMisconduct, encodeMisconduct, type Misconduct } from '../../proto/channel/misconduct.ts'
-import {
-  decodePayment,
-  decodeRelease,
-  encodePayment,
-  encodeRelease,
-  type Payment,
-  type Release,
-} from '../../proto/channel/payment.ts'
+import { decodePayment, encodePayment, encodeRelease, type Payment, type Release } from '../../proto/channel/payment.ts'
 import { type ChannelTerms, encodeTerms, readTerms } from '../../proto/channel/terms.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
@@ -201,11 +194,6 @@ export class ChannelStore {
   misconduct(channel: Digest): Misconduct | undefined {
     const value = this.database.get(actorKey(actorPrefixes.channelMisconduct, channel))
     return value && decodeMisconduct(value)
-  }
-
-  release(channel: Digest): Release | undefined {
-    const value = this.database.get(actorKey(actorPrefixes.channelRelease, channel))
-    return value && decodeRelease(value)
   }
 
   close(): Promise<void> {

@@ -6,7 +6,7 @@ import { openSession } from '../../node/p2p/sessions.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'
-import { linkOf } from '../../proto/channel/payment.ts'
+import { decodeRelease, linkOf } from '../../proto/channel/payment.ts'
 import { checkClaim } from '../../proto/channel/payword.ts'
 import { type ChannelTerms, channelDigest, type LockSuiteName, signChannel } from '../../proto/channel/terms.ts'
 import { sha256, zeroDigest } from '../../proto/hash.ts'
@@ -14,6 +14,7 @@ import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { lockSuite, openChain } from '../../proto/locks/suites.ts'
 import type { ChannelState } from '../../proto/verdict.ts'
 import { aborted } from '../shared/interrupt.ts'
+import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import { ChannelClient, channelProtocol, draftChannel } from './client.ts'
 import { noItem, stepClient } from './client-rules.ts'
 import { channelLimits } from './limits.ts'
@@ -185,7 +186,7 @@ describe('a channel over streams', () => {
     const store = world.vendorStore
     const suite = lockSuite('schnorr')
     const links = Array.from({ length: 31 }, (_, index) => linkOf(store.payment(world.channel, index)!))
-    const { signature } = store.release(world.channel)!
+    const { signature } = decodeRelease(store.database.get(actorKey(actorPrefixes.channelRelease, world.channel))!)
     const verifier = suite.verifier(world.terms.channelKey)!
     expect(openChain(suite, verifier, links[0]!, links.slice(1), signature, true)).toHaveLength(31)
     await expect(world.client.pay(noItem)).rejects.toThrow(/closing/)

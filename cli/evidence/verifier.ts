@@ -148,10 +148,10 @@ export const digestOf = (verifier: Verifier, payment: HolderPayment): Digest =>
  * Returns whether everybody whose tokens a payment spends has signed it. Honest tills and auditors accept tokens of
  * one holder only.
  */
-export function isHolderSigned(verifier: Verifier, payment: HolderPayment, signature = payment.signature): boolean {
+export function isHolderSigned(verifier: Verifier, payment: HolderPayment): boolean {
   const digest = digestOf(verifier, payment)
   const holders = new Map(payment.tokens.map(({ group }) => [toHex(group.holder), group.holder]))
-  return [...holders.values()].every(holder => verifyPayload(digest, holder, signature))
+  return [...holders.values()].every(holder => verifyPayload(digest, holder, payment.signature))
 }
 
 const hasher = new TokenHasher()

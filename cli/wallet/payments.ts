@@ -33,7 +33,6 @@ const defaultDeadlineMs = 120_000
 interface VendorReply {
   readonly authorization?: unknown
   readonly receipt?: unknown
-  readonly reason?: unknown
 }
 
 export class Payments {

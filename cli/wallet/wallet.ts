@@ -288,7 +288,8 @@ export class Wallet {
   }
 
   /** Returns what the wallet holds. Amounts in minor units. */
-  balance(now = Date.now()): Record<string, unknown> {
+  balance(): Record<string, unknown> {
+    const now = Date.now()
     const free = this.book.tokensIn('free')
     const spendable = free.filter(({ group }) => group.payBy > now)
     return {

@@ -21,15 +21,12 @@ export interface GossipOptions {
   topics: readonly string[]
   /** An accepted message from another validator. */
   onMessage: (topic: string, peerId: string, bytes: Uint8Array) => void
-  messageBytesMax?: number
   skipBytes?: number
 }
 
 export interface GossipCounts {
-  published: number
   /** Own messages that were not published because too much was queued for half of the peers. */
   skipped: number
-  delivered: number
   ignored: number
   rejected: number
   /** Messages ignored because too many were being validated. */
@@ -140,15 +137,11 @@ function createRegistrar(host: Host) {
 
 /** Creates the gossip of a validator's host; it runs from `start` to `stop`. */
 export async function createGossip(options: GossipOptions): Promise<Gossip> {
-  const {
-    host,
-    messageBytesMax = networkLimits.gossipMessageBytes,
-    skipBytes = networkLimits.gossipSkipBytes,
-  } = options
+  const { host, skipBytes = networkLimits.gossipSkipBytes } = options
   const fullName = (topic: string): string => `mupib/${host.networkTag}/${topic}`
   const shortNames = new Map(options.topics.map(topic => [fullName(topic), topic]))
   const validators = new Map<string, GossipValidator>()
-  const counts: GossipCounts = { published: 0, skipped: 0, delivered: 0, ignored: 0, rejected: 0, overloaded: 0 }
+  const counts: GossipCounts = { skipped: 0, ignored: 0, rejected: 0, overloaded: 0 }
   const { registrar, topology } = createRegistrar(host)
 
   const sub: GossipSub = gossipsub({
@@ -175,7 +168,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     Dlazy: 6,
     msgIdFn: message => toMessageId(message.topic, message.data),
     allowedTopics: [...shortNames.keys()],
-    maxInboundDataLength: messageBytesMax + (networkLimits.gossipFrameBytes - networkLimits.gossipMessageBytes),
+    maxInboundDataLength: networkLimits.gossipFrameBytes,
     maxOutboundBufferSize: networkLimits.gossipCutBytes,
     // The defaults let one frame decode into 600,000 objects. Honest peers send one list of ids for each topic.
     decodeRpcLimits: {
@@ -215,7 +208,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
 
   const inValidation = { messages: 0, bytes: 0 }
   const check = async (topic: string, peerId: string, data: Uint8Array): Promise<Verdict> => {
-    if (data.byteLength > messageBytesMax) return 'reject'
+    if (data.byteLength > networkLimits.gossipMessageBytes) return 'reject'
     const validator = validators.get(topic)
     if (validator === undefined) return 'accept'
     if (
@@ -255,7 +248,6 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
   sub.addEventListener('gossipsub:message', event => {
     const topic = shortNames.get(event.detail.msg.topic)
     if (topic === undefined) return
-    counts.delivered += 1
     try {
       options.onMessage(topic, event.detail.propagationSource.toString(), event.detail.msg.data)
     } catch (error) {
@@ -282,8 +274,11 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
   let stopListening = (): void => {}
   return {
     publish(topic, bytes) {
-      if (bytes.byteLength > messageBytesMax)
-        throw new MupibError('bug', `a gossip message of ${bytes.byteLength} bytes: at most ${messageBytesMax}`)
+      if (bytes.byteLength > networkLimits.gossipMessageBytes)
+        throw new MupibError(
+          'bug',
+          `a gossip message of ${bytes.byteLength} bytes: at most ${networkLimits.gossipMessageBytes}`,
+        )
       const streams = host.connectedPeers().flatMap(peerId => outgoing(peerId).slice(-1))
       const full = streams.filter(stream => stream.writeBufferLength + bytes.byteLength > skipBytes)
       // a minority that does not read loses its streams instead, or it could silence us
@@ -291,7 +286,6 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
         counts.skipped += 1
         return false
       }
-      counts.published += 1
       sub
         .publish(fullName(topic), bytes)
         .catch((error: unknown) => host.log({ kind: 'gossip_publish_failed', reason: String(error) }))

@@ -390,7 +390,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
     unhandle: protocol => node.unhandle(protocol),
     penalize(peerId, points, reason) {
       log({ kind: 'peer_penalized', peerId, points, reason })
-      if (score.penalize(peerId, points, reason) === 'disconnect') host.dropPeer(peerId, reason)
+      if (score.penalize(peerId, points) === 'disconnect') host.dropPeer(peerId, reason)
     },
     dropPeer,
     async start() {

@@ -210,6 +210,7 @@ describe('links', () => {
     const frame = new Uint8Array(256 * 1024)
     let sent = 0
     let buffered = 0
+    const log = vi.spyOn(a.host, 'log')
     while (a.downs.length === 0 && sent < 1_000) {
       a.links.send(b.host.peerId, frame)
       buffered = Math.max(buffered, a.links.bufferedBytes(b.host.peerId))
@@ -217,7 +218,7 @@ describe('links', () => {
       await new Promise(resolve => setImmediate(resolve))
     }
     expect(a.downs).toEqual([b.host.peerId])
-    expect(a.links.overflows()).toBe(1)
+    expect(log).toHaveBeenCalledWith({ kind: 'link_down', peerId: b.host.peerId, reason: 'overflow' })
     // what the queue, the window and the handlers hold, which is far less than the 1,000 frames offered
     expect(buffered).toBeLessThanOrEqual(16 * 1024 * 1024)
     busyMs = 0
@@ -272,7 +273,7 @@ describe('bad bytes on a link', () => {
     while (victim.host.isConnected(peerIdOf(2))) await send().catch(() => {})
     await until(() => !victim.host.isConnected(peerIdOf(2)))
     expect(victim.host.roleOf(peerIdOf(2))).toBeUndefined()
-    expect(victim.host.score.counts().disconnects).toBe(1)
+    expect(victim.host.score.isRefused(peerIdOf(2))).toBe(true)
   })
 
   it('a handler that throws costs the sender its stream, not the node its life', async () => {

@@ -34,8 +34,6 @@ export interface Links {
   linkedPeers(): string[]
   /** Bytes waiting for a peer. */
   bufferedBytes(peerId: string): number
-  /** Number of links cut because the peer read too slowly. */
-  overflows(): number
   stop(): Promise<void>
 }
 
@@ -45,7 +43,6 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
   const protocol = host.protocol('link')
   const incoming = new Map<string, FramedStream>()
   const shares = new TimeShares()
-  let overflows = 0
 
   await host.handle(protocol, ['validator'], (raw, peerId) => {
     const stream = new FramedStream(raw, {
@@ -83,7 +80,6 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
       options.onLinkUp?.(peerId)
     },
     onDown(peerId, end) {
-      if (end === 'overflow') overflows += 1
       host.log({ kind: 'link_down', peerId, reason: end })
       if (isPeersFault(end)) host.penalize(peerId, networkLimits.penaltyMalformed, `link_${end}`)
       options.onLinkDown?.(peerId, end)
@@ -99,7 +95,6 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
     },
     linkedPeers: () => [...outgoing.entries()].map(([peerId]) => peerId),
     bufferedBytes: peerId => outgoing.get(peerId)?.bufferedBytes ?? 0,
-    overflows: () => overflows,
     async stop() {
       await host.unhandle(protocol)
       await outgoing.stop()

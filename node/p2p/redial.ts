@@ -28,8 +28,6 @@ export interface RedialerOptions {
 }
 
 export interface Redialer {
-  add(peer: RedialPeer): void
-  remove(peerId: string): void
   /** Takes effect at the next attempt; a pausing peer is dialled at once. */
   setAddresses(peerId: string, multiaddrs: readonly string[]): void
   stop(): void
@@ -93,7 +91,7 @@ export function createRedialer(options: RedialerOptions): Redialer {
   }
 
   const dial = async (peerId: string, target: Target): Promise<void> => {
-    const isWanted = (): boolean => !isStopped && targets.get(peerId) === target && !host.isConnected(peerId)
+    const isWanted = (): boolean => !isStopped && !host.isConnected(peerId)
     try {
       if (isWanted() && target.multiaddrs.length > 0) await host.dial(peerId, target.multiaddrs)
     } catch (error) {
@@ -129,26 +127,23 @@ export function createRedialer(options: RedialerOptions): Redialer {
     },
   })
 
-  const redialer: Redialer = {
-    add({ peerId, multiaddrs }) {
-      if (peerId === host.peerId || targets.has(peerId) || isStopped) return
-      const backoff = createBackoff({ firstMs: networkLimits.redialFirstMs, capMs, random })
-      const target: Target = {
-        multiaddrs,
-        backoff,
-        timer: undefined,
-        isDialling: false,
-        connectedAt: 0,
-        lastError: undefined,
-      }
-      targets.set(peerId, target)
-      if (host.isConnected(peerId)) target.connectedAt = performance.now()
-      schedule(peerId, target, politeMs(peerId, networkLimits.redialPoliteStartMs))
-    },
-    remove(peerId) {
-      clearTimeout(targets.get(peerId)?.timer)
-      targets.delete(peerId)
-    },
+  for (const { peerId, multiaddrs } of options.peers) {
+    if (peerId === host.peerId || targets.has(peerId)) continue
+    const backoff = createBackoff({ firstMs: networkLimits.redialFirstMs, capMs, random })
+    const target: Target = {
+      multiaddrs,
+      backoff,
+      timer: undefined,
+      isDialling: false,
+      connectedAt: 0,
+      lastError: undefined,
+    }
+    targets.set(peerId, target)
+    if (host.isConnected(peerId)) target.connectedAt = performance.now()
+    schedule(peerId, target, politeMs(peerId, networkLimits.redialPoliteStartMs))
+  }
+
+  return {
     setAddresses(peerId, multiaddrs) {
       const target = targets.get(peerId)
       if (target === undefined) return
@@ -165,6 +160,4 @@ export function createRedialer(options: RedialerOptions): Redialer {
       turns.length = 0
     },
   }
-  for (const peer of options.peers) redialer.add(peer)
-  return redialer
 }

@@ -15,13 +15,11 @@ export interface PeerScoreOptions {
 
 export interface PeerScore {
   /** Adds points and returns whether to disconnect the peer. */
-  penalize(peerId: string, points: number, reason: string): 'tolerated' | 'disconnect'
+  penalize(peerId: string, points: number): 'tolerated' | 'disconnect'
   /** Returns whether the peer is refused after a disconnect. */
   isRefused(peerId: string): boolean
   /** Returns a peer's current points. */
   points(peerId: string): number
-  /** Returns penalties by reason and the number of disconnects, for metrics. */
-  counts(): { byReason: Record<string, number>; disconnects: number }
 }
 
 interface Entry {
@@ -35,14 +33,11 @@ export function createPeerScore(options: PeerScoreOptions): PeerScore {
   const { now, threshold = networkLimits.penaltyThreshold, halfLifeMs = networkLimits.penaltyHalfLifeMs } = options
   const { cooldownMs = networkLimits.penaltyCooldownMs, peersMax = networkLimits.penaltyPeers } = options
   const entries = new Map<string, Entry>()
-  const byReason = new Map<string, number>()
-  let disconnects = 0
 
   const decayed = (entry: Entry): number => entry.points * 0.5 ** ((now() - entry.at) / halfLifeMs)
 
   return {
-    penalize(peerId, points, reason) {
-      byReason.set(reason, (byReason.get(reason) ?? 0) + 1)
+    penalize(peerId, points) {
       const known = entries.get(peerId)
       const entry: Entry = {
         points: (known === undefined ? 0 : decayed(known)) + points,
@@ -60,7 +55,6 @@ export function createPeerScore(options: PeerScoreOptions): PeerScore {
       entry.refusedUntil = now() + cooldownMs
       // keeps half of the threshold, so that a peer that continues is disconnected sooner
       entry.points = threshold / 2
-      disconnects += 1
       return 'disconnect'
     },
     isRefused(peerId) {
@@ -70,9 +64,6 @@ export function createPeerScore(options: PeerScoreOptions): PeerScore {
     points(peerId) {
       const entry = entries.get(peerId)
       return entry === undefined ? 0 : decayed(entry)
-    },
-    counts() {
-      return { byReason: Object.fromEntries(byReason), disconnects }
     },
   }
 }

@@ -154,7 +154,6 @@ export interface ClientSessionOptions {
 
 /** The client's end of a session, which reconnects by itself until it is closed. */
 export interface ClientSession {
-  readonly peerId: string
   readonly isUp: boolean
   readonly bufferedBytes: number
   /** Returns false while the session is down. */
@@ -198,7 +197,6 @@ export function openSession(options: ClientSessionOptions): ClientSession {
     ...(capMs === undefined ? {} : { capMs }),
   })
   return {
-    peerId,
     get isUp() {
       return outgoing.get(peerId) !== undefined
     },

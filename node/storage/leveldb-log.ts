@@ -15,7 +15,6 @@ const lastType = 4
 
 /** The contents of a log file, and where its last record breaks off, if it does. */
 export interface LogScan {
-  readonly records: number
   /** Offset of an incomplete last record (from a power loss while it was written), or undefined. */
   readonly tornAt: number | undefined
 }
@@ -48,13 +47,7 @@ export function scanLog(bytes: Uint8Array, onRecord?: (record: Uint8Array) => vo
   const size = bytes.length
   let fragments: Uint8Array[] | undefined
   let recordStart = 0
-  let records = 0
   let offset = 0
-
-  const finish = (record: Uint8Array): void => {
-    records++
-    onRecord?.(record)
-  }
 
   while (offset < size) {
     const blockLeft = blockBytes - (offset % blockBytes)
@@ -67,22 +60,22 @@ export function scanLog(bytes: Uint8Array, onRecord?: (record: Uint8Array) => vo
     }
     if (fragments === undefined) recordStart = offset
     const fragment = readFragment(bytes, offset, blockLeft)
-    if (fragment === undefined) return { records, tornAt: recordStart }
+    if (fragment === undefined) return { tornAt: recordStart }
     const { type, payload } = fragment
     const opens = type === fullType || type === firstType
     if (opens === (fragments !== undefined)) {
       throw new LogDamage(offset, opens ? 'a record without its end' : 'a record without its beginning')
     }
-    if (type === fullType) finish(payload)
+    if (type === fullType) onRecord?.(payload)
     else if (type === firstType) fragments = [payload]
     else fragments!.push(payload)
     if (type === lastType) {
-      finish(Buffer.concat(fragments!))
+      onRecord?.(Buffer.concat(fragments!))
       fragments = undefined
     }
     offset += headerBytes + payload.length
   }
-  return { records, tornAt: fragments === undefined ? undefined : recordStart }
+  return { tornAt: fragments === undefined ? undefined : recordStart }
 }
 
 /** Returns one physical record, or undefined if the file ends inside it. Throws LogDamage. */

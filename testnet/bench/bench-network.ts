@@ -23,7 +23,6 @@ import type { PreparedUser, UserOrder } from './prepared-user.ts'
 export interface BenchNetwork {
   readonly network: RunningNetwork
   readonly genesis: Genesis
-  readonly bank: LedgerClient
   readonly auditor: LedgerClient
   /** Starts a stretch of the clock and of the CPU counters; the function it returns ends it. */
   measure(): () => Measured
@@ -193,7 +192,6 @@ function benchNetwork(
   return {
     network,
     genesis,
-    bank,
     auditor,
     measure: () => measure({ processes }),
     publish,

@@ -36,7 +36,6 @@ export interface UserOrder {
 }
 
 export interface PreparedUser {
-  readonly user: number
   readonly publication: number
   /** 32 bytes for each token, as the publication holds them. */
   readonly hashes: Uint8Array
@@ -106,5 +105,5 @@ export function prepareUser(order: UserOrder): PreparedUser {
     previous = signed.digest
     blocks.push(signed.bytes)
   }
-  return { user: order.user, publication, hashes, blocks }
+  return { publication, hashes, blocks }
 }

@@ -182,7 +182,7 @@ async function open(
   const random = new SeededRandom(seed)
   const links = new LinkBook(running.files.relay && RelayClient.of(running.files), field.validators)
   const baseLinks = {}
-  const { delay, jitter, kilobytesPerSecond, timeout } = manifest.network
+  const { delay, jitter, kilobytesPerSecond } = manifest.network
   const speed = kilobytesPerSecond === undefined ? {} : { bytesPerSecond: kilobytesPerSecond * 1_000 }
   if (delay + jitter > 0 || kilobytesPerSecond !== undefined)
     await links.put(baseLinks, ruleAll(directionsOf(field.validators), { delayMs: delay, jitterMs: jitter, ...speed }))
@@ -198,7 +198,6 @@ async function open(
     random,
     network,
     purchases,
-    timeoutMs: timeout,
     progress,
     signal,
     snapshots: new Map(),

@@ -59,7 +59,6 @@ export class Field {
   readonly #launches = new Map<string, Launch>()
   /** With what code a process refused to start, or ended, the last time. */
   readonly #problems = new Map<string, ErrorCode>()
-  readonly #onStart = new Set<(name: string) => void>()
   /** Whose store is no longer what the process left. */
   readonly replaced = new Set<string>()
   /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
@@ -132,12 +131,6 @@ export class Field {
   async end(): Promise<void> {
     this.#over.abort(new MupibError('stopped', 'the run ends'))
     await Promise.allSettled(this.#turns.values())
-  }
-
-  /** Tells of every start, until what it returns is called. */
-  onStart(listener: (name: string) => void): () => void {
-    this.#onStart.add(listener)
-    return () => this.#onStart.delete(listener)
   }
 
   #watch({ actor, run, ended }: StartedProcess): void {
@@ -261,7 +254,6 @@ export class Field {
       const started = await restartActor(this.actor(name), this.#launches.get(name), this.#over.signal, limitMs)
       this.#watch(started)
       this.#recorder.see({ type: 'life', node: name, state: 'ready', code: undefined })
-      for (const listener of this.#onStart) listener(name)
       return undefined
     } catch (thrown) {
       const error = toMupibError(thrown)

@@ -163,11 +163,6 @@ export class Observer {
     return new Promise(resolve => this.#waiting.push(resolve))
   }
 
-  /** Heights that nodes were seen at. */
-  heights(): ReadonlyMap<string, number> {
-    return new Map(this.#watches.map(watch => [watch.name, watch.height]))
-  }
-
   async #sampleOnAndOn(): Promise<void> {
     for (let round = 0; !this.#stop.signal.aborted; round++) {
       const next = performance.now() + sampleEveryMs

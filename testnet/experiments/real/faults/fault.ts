@@ -17,8 +17,6 @@ export interface FaultContext {
   readonly random: SeededRandom
   readonly network: Market
   readonly purchases: PurchaseLoad
-  /** The view timeout, in milliseconds. */
-  readonly timeoutMs: number
   readonly progress: (line: string) => void
   readonly signal: AbortSignal
   /** Copies of stores, by validator, that `oldSnapshot` puts back. */
