@@ -88,7 +88,7 @@ export const actorPrefixes = {
   walletEntry: 0x62, // number (8) → a withdrawal, payment or return of the user
   openWalletEntry: 0x63, // number (8) → nothing; the entry is still open
   walletTotals: 0x64, // nothing → total numbers of tokens received and gone
-  restoration: 0x65, // nothing → when the wallet was restored, and from what
+  restoration: 0x65, // nothing → when the wallet was restored, and whom it has to ask
   refusedOrder: 0x66, // name of an order (16) → nothing; the bank refused it
 
   channel: 0x80, // channel (32) → terms of a channel, with the client's secrets or the vendor's signature

@@ -11,7 +11,7 @@ import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/stor
 import { type Entry, entryFromJson, entryToJson, isOpenEntry, type Withdrawal } from './entries.ts'
 import { noTotals, type OwnToken, type TokenChange, type TokenState, type Totals } from './rules.ts'
 
-/** When a wallet was restored, and how old the backup was. Times in milliseconds since 1970. */
+/** When a wallet was restored, in milliseconds since 1970. */
 export interface Restoration {
   readonly restoredAt: number
   /** Those through which the original wallet may have paid. Earlier versions did not keep them. */
