@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { signRecord } from '../../proto/records.ts'
-import { readOwnCertificate } from '../shared/actor-home.ts'
+import { readCertificateFile } from '../shared/actor-home.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
 import { issue, renew, revoke } from './authority.ts'
 import { openAuthorityHome } from './home.ts'
@@ -42,7 +42,7 @@ it.each(['user', 'vendor'] as const)(
     const issued = async (name: string, out: string, publicKey?: string) => {
       const options = { role, out: join(folder, role, out), days: 1, ...(publicKey ? { publicKey } : {}) } as const
       const told = await issue({ dir: network.dir }, name, options)
-      const certificate = readOwnCertificate(told.file!)
+      const certificate = readCertificateFile(told.file!)
       return { told, key: toHex(certificate.facts.publicKey), replaced: certificate.replacedKeys }
     }
     const first = await issued('bo', 'one')
@@ -66,7 +66,7 @@ it("no certificate is issued for somebody else's key, or for one that is being r
       days: 1,
       ...(publicKey && { publicKey }),
     })
-  const { facts } = readOwnCertificate((await issued('alice', 'one')).file!)
+  const { facts } = readCertificateFile((await issued('alice', 'one')).file!)
   const key = toHex(facts.publicKey)
   await expect(issued('mallory', 'two', key)).rejects.toEqual(withCode('conflict'))
   keepPending(openAuthorityHome({ dir: network.dir }), revocation(1, facts.fingerprint))
@@ -76,7 +76,7 @@ it("no certificate is issued for somebody else's key, or for one that is being r
 it('no user gets a certificate for the key of a member, admitted or not, or the other way round', async () => {
   const issued = async (role: 'user' | 'auditor', name: string, key?: Uint8Array): Promise<Uint8Array> => {
     const options = { role, out: join(folder, name), days: 1, ...(key && { publicKey: toHex(key) }) }
-    return readOwnCertificate((await issue({ dir: network.dir }, name, options)).file!).facts.publicKey
+    return readCertificateFile((await issue({ dir: network.dir }, name, options)).file!).facts.publicKey
   }
   const { members, validators, authority } = openAuthorityHome({ dir: network.dir }).genesis
   const inGenesis = [members[0]!.certificate, validators[0]!, authority].map(({ publicKey }) => publicKey)

@@ -14,7 +14,7 @@ import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName, type Role } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
-import { readOwnCertificate } from '../shared/actor-home.ts'
+import { readCertificateFile } from '../shared/actor-home.ts'
 import { createKeyFile, parsePublicKey, removeFile, statOf, writeAtomic } from '../shared/files.ts'
 import { type Decision, type Request, type Waiting, withLedger } from './decide.ts'
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome } from './home.ts'
@@ -95,7 +95,7 @@ export async function admit(
   options: AdmitOptions,
 ): Promise<Decided & Readonly<Record<'name' | 'role' | 'certificate', string>> & Afterwards> {
   const home = openAuthorityHome(asking)
-  const certificate = readOwnCertificate(file)
+  const certificate = readCertificateFile(file)
   checkIssued(home, certificate, file)
   const { name, role } = certificate
   for (const [wanted, found] of [
@@ -202,7 +202,7 @@ function checkPlaceFor(name: string, file: string, key?: Uint8Array): void {
   const hint = 'name another file with --out'
   if (!statOf(dirname(file))?.isDirectory())
     throw new MupibError('usage', `there is no folder ${dirname(file)}`, { hint })
-  const there = statOf(file) && readOwnCertificate(file)
+  const there = statOf(file) && readCertificateFile(file)
   if (there && (there.name !== name || there.role === 'user'))
     throw new MupibError('usage', `${file} is not the certificate of ${name}`, { hint })
   if (there && key && !bytesEqual(there.facts.publicKey, key))

@@ -16,7 +16,7 @@ import { Bank } from '../bank/bank.ts'
 import { openBankHome } from '../bank/home.ts'
 import { bankOperations } from '../bank/operations.ts'
 import { createBankServer } from '../bank/service.ts'
-import { identityOf, readOwnCertificate } from '../shared/actor-home.ts'
+import { identityOf, readCertificateFile } from '../shared/actor-home.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { signedCall } from '../shared/http.ts'
 import { CertificateChecks, type Identity } from '../shared/identity.ts'
@@ -89,7 +89,7 @@ async function serveBank(net: TestNetwork) {
   await openAccount(bank, net, 'auditor', 'auditor', 1_000, keyOf('auditor'))
   const fence = await openAccount(bank, net, 'vendor', 'fence')
   const drain = async (key: Identity['key'], file: string): Promise<bigint> => {
-    const certificate = readOwnCertificate(file)
+    const certificate = readCertificateFile(file)
     const identity = { network: home.network, roots: home.roots, key, certificate }
     const heading = { network: home.network, signer: certificate.facts.fingerprint, time: Date.now() }
     const parts = { payload: digestOfName('nothing'), bank: 'bank', payee: fence.key.publicKey, amount: 1_000n }
@@ -156,7 +156,7 @@ it('after an interrupted admit, renew renews the present key and not the replace
   const next = await issued('auditor', 'auditor', keyOf('second key').publicKey)
   await interrupted(net, () => admit(asking, next.file, {}))
   const { file } = await renew(asking, 'auditor', { days: 730, out: next.file })
-  const { facts } = readOwnCertificate(file)
+  const { facts } = readCertificateFile(file)
   expect(toHex(facts.publicKey)).toBe(toHex(keyOf('second key').publicKey))
   expect(facts.fingerprint).not.toBe(next.fingerprint)
 })
@@ -202,7 +202,7 @@ it('with an old copy, a key that was revoked by its file is replaced by the next
   await revoke(asking, forgotten.file, 'stolen')
   await expect(issued('alice', 'user', publicKey)).rejects.toMatchObject({ code: 'certificate_dead' })
   const next = await issued('alice', 'user', userKey('alice, later').publicKey)
-  expect(readOwnCertificate(next.file).replacedKeys).toEqual([toHex(publicKey)])
+  expect(readCertificateFile(next.file).replacedKeys).toEqual([toHex(publicKey)])
 })
 
 it("ends a member that a thief of the authority's key has admitted without a readable certificate", async () => {
@@ -249,7 +249,7 @@ it('of two commands at once, only one gives a key to somebody, or somebody a key
   const both = [second, third].map(key => issued('carol', 'user', key))
   expect(await outcomes(...both)).toEqual(['already_running', 'issued'])
   const { file } = await issued('carol', 'user', userKey('4').publicKey)
-  expect(readOwnCertificate(file).replacedKeys).toHaveLength(1)
+  expect(readCertificateFile(file).replacedKeys).toHaveLength(1)
 })
 
 it('renew does not bring back a key that another command replaces meanwhile', async () => {
@@ -359,7 +359,7 @@ it('renew does not hand out the certificate of an interrupted renewal that ends 
   const { net, asking } = await start()
   await interrupted(net, () => renew(asking, 'bank', { days: 1 }))
   const { file } = await renew(asking, 'bank', { days: 3 })
-  expect(readOwnCertificate(file).facts.notAfter).toBeGreaterThan(Date.now() + 2 * 86_400_000)
+  expect(readCertificateFile(file).facts.notAfter).toBeGreaterThan(Date.now() + 2 * 86_400_000)
 })
 
 it('renew does not go back to a replaced key when the newer one is revoked, but admitting it again does', async () => {
@@ -370,7 +370,7 @@ it('renew does not go back to a replaced key when the newer one is revoked, but 
   await expect(renew(asking, 'auditor', { days: 1 })).rejects.toMatchObject({ code: 'certificate_dead' })
   await admit(asking, (await issued('auditor', 'auditor', keyOf('auditor').publicKey)).file, {})
   const { file } = await renew(asking, 'auditor', { days: 1 })
-  expect(toHex(readOwnCertificate(file).facts.publicKey)).toBe(toHex(keyOf('auditor').publicKey))
+  expect(toHex(readCertificateFile(file).facts.publicKey)).toBe(toHex(keyOf('auditor').publicKey))
 })
 
 it('user create does not replace the key of a user whose wallet is elsewhere', async () => {

@@ -6,7 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { isName, type Role } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
-import { readOwnCertificate } from '../shared/actor-home.ts'
+import { readCertificateFile } from '../shared/actor-home.ts'
 import { statOf } from '../shared/files.ts'
 import { type AuthorityHome, checkIssued } from './home.ts'
 import { admittedFor, knownMembers } from './members.ts'
@@ -40,7 +40,7 @@ export function givenByFile(home: AuthorityHome, named: string): Certificate | u
   const isValidator = home.genesis.validators.some(({ name }) => name === named)
   if (isValidator) throw validatorError(named, issuedTo(home, 'user', named).at(-1)?.file)
   if (isFingerprint(named) || (isName(named) && !named.endsWith('.pem') && !statOf(named)?.isFile())) return undefined
-  const certificate = readOwnCertificate(named)
+  const certificate = readCertificateFile(named)
   checkIssued(home, certificate, named)
   if (certificate.role === 'validator') throw validatorError(certificate.name)
   if (certificate.role === 'authority')

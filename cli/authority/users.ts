@@ -9,7 +9,7 @@ import { type Certificate, certificateToPem, certifiedKeys } from '../../proto/c
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Role } from '../../proto/records.ts'
-import { readOwnCertificate } from '../shared/actor-home.ts'
+import { readCertificateFile } from '../shared/actor-home.ts'
 import { removeFile, statOf, writeAtomic, writeOnce } from '../shared/files.ts'
 import type { AuthorityHome } from './home.ts'
 import { admittedFor } from './members.ts'
@@ -31,7 +31,7 @@ export function issuedTo(home: Pick<AuthorityHome, 'folder'>, role: Role, name: 
   if (statOf(folder) === undefined) return []
   return readdirSync(folder)
     .filter(file => file.endsWith('.pem'))
-    .map(file => ({ file: join(folder, file), certificate: readOwnCertificate(join(folder, file)) }))
+    .map(file => ({ file: join(folder, file), certificate: readCertificateFile(join(folder, file)) }))
 }
 
 /**

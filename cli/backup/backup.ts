@@ -4,7 +4,7 @@ import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
 import { readFormerKeys } from '../bank/home.ts'
-import { identityOf, openPartyHome, type PartyHome, readOwnCertificate, runningService } from '../shared/actor-home.ts'
+import { identityOf, openPartyHome, type PartyHome, readCertificateFile, runningService } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { besideFile, readConfig, statOf } from '../shared/files.ts'
 import { ownService } from '../shared/http.ts'
@@ -73,7 +73,7 @@ function folderAbove(config: string, paths: readonly string[]): string {
 function openAnyHome(file: string): { home: PartyHome; named: readonly string[] } {
   const hint = 'name the own folder of a bank, an auditor or a till, such as --dir .mupib/bank'
   const config = readConfig(file, hint)
-  const role = config.has('certificate') && readOwnCertificate(besideFile(file, config.text('certificate'))).role
+  const role = config.has('certificate') && readCertificateFile(besideFile(file, config.text('certificate'))).role
   if (role !== 'bank' && role !== 'auditor' && role !== 'vendor')
     throw new MupibError('bad_config', `${file} is not of a bank, an auditor or a till`, { hint })
   const named = ['genesis', 'key', 'certificate', 'peers']

@@ -6,7 +6,7 @@ import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isName } from '../../proto/records.ts'
 import { parseSerial } from '../../proto/serial.ts'
-import { partyConfigFile, readOwnCertificate } from '../shared/actor-home.ts'
+import { partyConfigFile, readCertificateFile } from '../shared/actor-home.ts'
 import { besideFile, parseJsonFile, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
 import type { BankOperations } from './operations.ts'
 
@@ -26,7 +26,7 @@ function networkDir(dir: string): string {
 export function certificateOf(dir: string, party: string): Certificate {
   const file = certificateFileOf(dir, party)
   if (file === undefined) throw unknownParty(party)
-  return readOwnCertificate(file)
+  return readCertificateFile(file)
 }
 
 const unknownParty = (party: string): MupibError =>
@@ -62,7 +62,7 @@ export async function accountOf(bank: BankOperations, dir: string, party: string
   if (isKey(party)) return keyOf(dir, party)
   const file = certificateFileOf(dir, party)
   if (file === undefined && !isName(party)) throw unknownParty(party)
-  const certificate = file === undefined ? undefined : readOwnCertificate(file)
+  const certificate = file === undefined ? undefined : readCertificateFile(file)
   const { name = party, role } = certificate ?? {}
   const own = certificate && toHex(certificate.facts.publicKey)
   // a file stands for its key: another person may have the same name

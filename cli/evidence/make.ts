@@ -11,7 +11,7 @@ import { createProof, parseProof, type VerdictProof } from '../../proto/proof.ts
 import type { SignedStatement, Statement, StatementKind } from '../../proto/statements.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer } from '../../proto/wire/client-messages.ts'
-import { readOwnCertificate } from '../shared/actor-home.ts'
+import { readCertificateFile } from '../shared/actor-home.ts'
 import { readJson, writeAtomic } from '../shared/files.ts'
 import { toJson } from '../shared/output.ts'
 import type { Claim, VerifiedEvidence } from './claims.ts'
@@ -177,7 +177,7 @@ export function makeEvidence(kind: string, inputs: Inputs, genesisFile: string, 
   const genesis: Genesis = readGenesis(genesisFile)
   const claim = claimOf(made, inputs, genesisHash(genesis))
   const beside = made === 'double_selling' ? vendorCertificatesIn([inputs.presentation!, inputs.other!]) : []
-  const certificates = [...(inputs.certificate ?? []).map(readOwnCertificate), ...beside]
+  const certificates = [...(inputs.certificate ?? []).map(readCertificateFile), ...beside]
   const { id, json } = createFinding(claim, certificates, genesis)
   // parsed again, as everybody else will read it
   const { guilty, statement } = verifyEvidence(parseEvidence(json), genesis)

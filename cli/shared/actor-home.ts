@@ -99,7 +99,7 @@ export function partyNames(dir: string, role: 'user' | 'vendor'): string[] {
 /** Returns the name in the certificate beside a config; undefined if there is none yet. */
 function nameIn(file: string): string | undefined {
   const certificate = besideFile(file, readConfig(file).text('certificate', 'certificate.pem'))
-  return statOf(certificate) && readOwnCertificate(certificate).name
+  return statOf(certificate) && readCertificateFile(certificate).name
 }
 
 /** Returns a party's service if it is running. Reads only the files that this needs. */
@@ -120,7 +120,7 @@ function readParty(file: string, config: FieldReader, role: PartyRole, dir: stri
   const genesis = readGenesis(genesisFile)
   const { seed } = readIdentity(keyFile)
   const key = signingKeyFromSeed(seed)
-  const certificate = readOwnCertificate(certificateFile)
+  const certificate = readCertificateFile(certificateFile)
   const { name, facts } = certificate
   if (certificate.role !== role)
     throw new MupibError('bad_config', `${file}: ${name} is ${certificate.role}, not ${role}`)
@@ -201,7 +201,7 @@ export function checkUnexpired({ certificate: { name, role, facts } }: Pick<Part
 }
 
 /** Reads a certificate file. Throws `bad_certificate`, `permission`. */
-export function readOwnCertificate(file: string): Certificate {
+export function readCertificateFile(file: string): Certificate {
   const hint = 'a certificate is a file such as FOLDER/certificate.pem'
   const pem = Buffer.from(readBytes(file, 'bad_certificate', 64 * 1024, hint)).toString('utf8')
   try {

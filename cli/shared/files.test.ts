@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readIdentity } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { parseSerial } from '../../proto/serial.ts'
-import { readOwnCertificate } from './actor-home.ts'
+import { readCertificateFile } from './actor-home.ts'
 import { FieldReader } from './config.ts'
 import { durationMs, ratePerSecond } from './durations.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
@@ -71,7 +71,7 @@ describe('files', () => {
     fs.writeFileSync(path.join(dir, 'x'), '{')
     expect(() => readJson(path.join(dir, 'x'), 'bad_genesis')).toThrow(withCode('bad_genesis'))
     expect(() => readBytes(path.join(dir, 'x'), 'bad_input', 0)).toThrow('has 1 bytes where at most 0')
-    expect(() => readOwnCertificate(dir)).toThrow(
+    expect(() => readCertificateFile(dir)).toThrow(
       expect.objectContaining({ message: `${dir} is a folder`, hint: expect.stringContaining('certificate.pem') }),
     )
     // a member's file or a return comes from somebody else

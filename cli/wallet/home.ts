@@ -7,7 +7,7 @@ import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
-import { openPartyHome, partyConfigFile, readOwnCertificate } from '../shared/actor-home.ts'
+import { openPartyHome, partyConfigFile, readCertificateFile } from '../shared/actor-home.ts'
 import { besideFile, createKeyFile, readConfig, statOf, writeAtomic } from '../shared/files.ts'
 import { toJson } from '../shared/output.ts'
 import type { WalletHome, WalletSettings } from './wallet.ts'
@@ -101,7 +101,7 @@ export function renewHome(dir: string, user: string | undefined, file: string): 
   const pathOf = (field: string, fallback: string): string => besideFile(configFile, config.text(field, fallback))
   const { publicKey } = readIdentity(pathOf('key', 'key.json')).key
   const place = pathOf('certificate', 'certificate.pem')
-  const renewed = readOwnCertificate(file)
+  const renewed = readCertificateFile(file)
   const { name, role, facts } = renewed
   if (role !== 'user') throw new MupibError('wrong_role', `${file} is the certificate of a ${role}`)
   if (!bytesEqual(facts.publicKey, publicKey))
@@ -110,7 +110,7 @@ export function renewHome(dir: string, user: string | undefined, file: string): 
     })
   const roots = readGenesis(pathOf('genesis', 'genesis.json')).roots.map(({ der }) => parseCertificate(der))
   checkIssuer(renewed, roots, Date.now())
-  const earlier = statOf(place) ? readOwnCertificate(place).name : name
+  const earlier = statOf(place) ? readCertificateFile(place).name : name
   if (earlier !== name)
     throw new MupibError('bad_certificate', `${file} is for ${name}, this wallet is ${earlier}'s`, {
       hint: 'the name stays as well as the key',

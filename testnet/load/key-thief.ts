@@ -1,5 +1,5 @@
 // Somebody who has the key of a bank or an auditor. It signs records in that name, which take the numbers of the owner's.
-import { readOwnCertificate } from '../../cli/shared/actor-home.ts'
+import { readCertificateFile } from '../../cli/shared/actor-home.ts'
 import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import type { PresentedPayment } from '../../cli/shared/payment.ts'
 import { connectLedger } from '../../node/client/client.ts'
@@ -109,7 +109,10 @@ export async function useStolenKey({ genesisFile, peersFile }: NetworkFiles, the
   const { owner, users, signal } = theft
   const { seed, key } = readIdentity(owner.keyFile)
   const genesis = readGenesis(genesisFile)
-  const heading = { network: genesisHash(genesis), signer: readOwnCertificate(owner.certificateFile).facts.fingerprint }
+  const heading = {
+    network: genesisHash(genesis),
+    signer: readCertificateFile(owner.certificateFile).facts.fingerprint,
+  }
   const thief = { name: owner.name, key, heading, ledger: await connectLedger({ genesis, seed, peersFile }) }
   const work =
     owner.kind === 'bank'

@@ -1,7 +1,7 @@
 // Accounts of a local network's parties at its banks, opened in the operators' names: for auditors with the money from which they pay vendors.
 
 import { openBankHome } from '../../cli/bank/home.ts'
-import { identityOf, readOwnCertificate } from '../../cli/shared/actor-home.ts'
+import { identityOf, readCertificateFile } from '../../cli/shared/actor-home.ts'
 import { ownService } from '../../cli/shared/http.ts'
 import { certificateToText } from '../../cli/shared/identity.ts'
 import { serviceNamed } from '../../cli/shared/services.ts'
@@ -26,7 +26,7 @@ export async function openAccounts(network: NetworkFiles, parties: readonly Part
 }
 
 async function openAccount(call: ReturnType<typeof ownService>, { kind, certificateFile }: Party): Promise<void> {
-  const certificate = readOwnCertificate(certificateFile)
+  const certificate = readCertificateFile(certificateFile)
   const opened = await call<{ account: { key: string } }>('POST', '/accounts', {
     certificate: certificateToText(certificate),
   })

@@ -3,7 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { openAuthorityHome } from '../../cli/authority/home.ts'
 import { registeredMembers } from '../../cli/authority/records.ts'
-import { readOwnCertificate } from '../../cli/shared/actor-home.ts'
+import { readCertificateFile } from '../../cli/shared/actor-home.ts'
 import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
 import { checkFree } from '../../cli/shared/output-paths.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -292,7 +292,7 @@ function deadParties({ dir, banks, auditors, vendors }: NetworkFiles, progress: 
   try {
     const members = registeredMembers(openAuthorityHome({ dir }))
     const dead = [...banks, ...auditors, ...vendors].filter(({ certificateFile }) =>
-      members.isDead(readOwnCertificate(certificateFile).facts.fingerprint),
+      members.isDead(readCertificateFile(certificateFile).facts.fingerprint),
     )
     for (const { name } of dead) progress(`${name}: left out, because it was revoked or its membership has ended`)
     return dead
@@ -312,7 +312,7 @@ async function withAccounts(network: NetworkFiles, parties: readonly Actor[], pr
       living.push(party)
     } catch (error) {
       // an expired certificate has the same code, and can be renewed
-      const isExpired = readOwnCertificate(party.certificateFile).facts.notAfter <= Date.now()
+      const isExpired = readCertificateFile(party.certificateFile).facts.notAfter <= Date.now()
       if (isExpired || !(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
       progress(`${party.name}: left out, because ${error.message}`)
     }

@@ -1,6 +1,6 @@
 // Collects what clients observe of their channels and, at the end, how till and bank account for them.
 import type { StatementOfJson } from '../../../cli/bank/json.ts'
-import { readOwnCertificate } from '../../../cli/shared/actor-home.ts'
+import { readCertificateFile } from '../../../cli/shared/actor-home.ts'
 import { toMupibError } from '../../../cli/shared/errors.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/hash.ts'
@@ -88,7 +88,7 @@ export class ChannelBook {
   async #books({ bank }: Market, till: Actor, clients: readonly Actor[]): Promise<void> {
     const statements = new Map<string, StatementOfJson>()
     for (const { name, certificateFile } of [till, ...clients]) {
-      const key = toHex(readOwnCertificate(certificateFile).facts.publicKey)
+      const key = toHex(readCertificateFile(certificateFile).facts.publicKey)
       const statement = await statementAt(bank, key)
       const { reputation } = await bank<{ reputation: number }>('GET', `/reputation/${key}`)
       statements.set(name, statement)

@@ -1,5 +1,5 @@
 // Creates the parties of channels in a local network: a till, and clients with money and instructions.
-import { readOwnCertificate } from '../../../cli/shared/actor-home.ts'
+import { readCertificateFile } from '../../../cli/shared/actor-home.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { lockSuites } from '../../../proto/channel/terms.ts'
 import { openAccounts } from '../../network/accounts.ts'
@@ -51,7 +51,7 @@ export async function makeTill(network: NetworkFiles, till: Actor, load: Channel
 export async function makeClient(network: NetworkFiles, client: Actor, till: Actor, load: ChannelRates): Promise<void> {
   const needed = BigInt(load.unit) * BigInt(load.payments) * BigInt(load.each)
   await openUser(openMarket(network), client.name, needed)
-  const tillKey = toHex(readOwnCertificate(till.certificateFile).facts.publicKey)
+  const tillKey = toHex(readCertificateFile(till.certificateFile).facts.publicKey)
   const order: ChannelOrder = { load, till: till.name, tillKey }
   writeJson(orderFileOf(client.folder), order)
 }

@@ -4,7 +4,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import type { FrozenTransfer } from '../../../../cli/auditor/frozen-transfers.ts'
 import * as authority from '../../../../cli/authority/authority.ts'
-import { readOwnCertificate } from '../../../../cli/shared/actor-home.ts'
+import { readCertificateFile } from '../../../../cli/shared/actor-home.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { Accomplice } from '../../../load/accomplice.ts'
@@ -82,7 +82,7 @@ export const remove: Begin<'remove'> = async (context, { member }) => {
 async function reissue({ field, random }: FaultContext, asking: Asking, name: string, days: number): Promise<string> {
   const { kind, folder, certificateFile } = field.actor(name)
   const out = path.join(folder, `new-${random.word()}`)
-  const publicKey = toHex(readOwnCertificate(certificateFile).facts.publicKey)
+  const publicKey = toHex(readCertificateFile(certificateFile).facts.publicKey)
   await authority.issue(asking, name, { role: kind === 'vendor' ? kind : 'user', out, publicKey, days })
   return certificateIn(out)
 }
