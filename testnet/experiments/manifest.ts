@@ -394,3 +394,7 @@ export const newcomersOf = ({ faults }: Manifest): string[] =>
 /** Returns whether one of these faults changes or ends a party's certificate. */
 export const changesCertificate = (faults: readonly Fault[], party: string): boolean =>
   faults.some(fault => 'member' in fault && fault.member === party)
+
+/** Returns whether a fault gives a party an old or an empty store. */
+export const isLossOf = (party: string, fault: Fault): boolean =>
+  (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)

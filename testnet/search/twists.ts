@@ -1,7 +1,14 @@
 // What some seeds add to a drawn schedule: rarer troubles of parties, which need other times and rule out some faults.
 import { pauses } from '../../cli/vendor/retries.ts'
 import { Random } from '../../consensus/random.ts'
-import { type Action, changesCertificate, type Fault, type Manifest, thiefTricks } from '../experiments/manifest.ts'
+import {
+  type Action,
+  changesCertificate,
+  type Fault,
+  isLossOf,
+  type Manifest,
+  thiefTricks,
+} from '../experiments/manifest.ts'
 
 /** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
 const twists = [
@@ -94,9 +101,6 @@ function withLosses(random: Random, manifest: Manifest): Manifest {
   const warmUp = random.pick([500, 2_000])
   return withTimeToRecover({ ...manifest, phases: { ...phases, warmUp }, faults: [...others, ...losses] })
 }
-
-const isLossOf = (party: string, fault: Fault): boolean =>
-  (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
 
 export const isLossOfBank = (fault: Fault): boolean => isLossOf('bank', fault) || isLossOf('bank-2', fault)
 

@@ -88,17 +88,6 @@ async function filledOrders(
   return filled
 }
 
-/** Has the operators pay the approvals that vendors show under retired keys. Returns their payments. */
-export async function payDoubted({ auditors }: Market): Promise<string[]> {
-  const paid: string[] = []
-  for (const auditor of auditors.values())
-    for (const { payment } of await auditor<{ readonly payment: string }[]>('GET', '/frozen')) {
-      await auditor('POST', `/frozen/${payment}/pay`, {})
-      paid.push(payment)
-    }
-  return paid
-}
-
 async function abandonedTokens(
   { auditors }: Market,
   users: readonly WalletShopper[],
@@ -152,7 +141,7 @@ async function accountsOf(
   )
 }
 
-/** Asks banks and auditors for their books. `doubted` is what `payDoubted` has returned. Throws where one of them does not answer. */
+/** Asks banks and auditors for their books. `doubted` are the payments that an operator has ruled on. Throws where one of them does not answer. */
 export async function readBooks(
   network: Market,
   { shoppers, honest }: Pick<PurchaseLoad, 'shoppers' | 'honest'>,

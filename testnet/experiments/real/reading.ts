@@ -1,11 +1,13 @@
 // The end of a run: what is open is finished, everybody catches up, and then everything is read: first from the running nodes, then from their files.
 
 import * as fs from 'node:fs'
+import type { FrozenTransfer } from '../../../cli/auditor/frozen-transfers.ts'
 import { openBankHome } from '../../../cli/bank/home.ts'
 import { getJson } from '../../../cli/shared/exchange.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { pauses } from '../../../cli/vendor/retries.ts'
 import { codeOf } from '../../../node/faults.ts'
+import { Accomplice } from '../../load/accomplice.ts'
 import type { Market } from '../../load/market.ts'
 import { answerDigest } from '../../load/probes.ts'
 import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
@@ -15,8 +17,8 @@ import { isBankRevoked } from '../checkers/channels.ts'
 import { stolenIn } from '../checkers/inquiry.ts'
 import type { EngineOptions } from '../engine.ts'
 import type { HistoryEvent } from '../history.ts'
-import { changesCertificate } from '../manifest.ts'
-import { type BooksSeen, countMoney, flushAll, payDoubted, readBooks, readVerdicts } from './books.ts'
+import { changesCertificate, isLossOf } from '../manifest.ts'
+import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
 import type { RealRun } from './engine.ts'
 import { readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
 
@@ -97,6 +99,25 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
   }
 }
 
+/** Has operators pay the approvals that their auditors doubt, if they have reason to. Returns the payments. */
+async function payDoubted(run: RealRun, signal: AbortSignal): Promise<string[]> {
+  const { faults, load } = run.manifest
+  const paid: string[] = []
+  for (const [name, auditor] of marketOf(run).auditors) {
+    if (!changesCertificate(faults, name) || !faults.some(fault => isLossOf(name, fault))) continue
+    const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
+    const doubted = listed.filter(({ isBooked, vendor }) => !isBooked && vendor !== Accomplice.vendor)
+    // they cannot be paid sooner
+    if (doubted.length > 0) await pause(load.deadline, signal)
+    for (const { payment } of doubted) {
+      await auditor('POST', `/frozen/${payment}/pay`, {})
+      run.recorder.see({ type: 'doubted', payment })
+      paid.push(payment)
+    }
+  }
+  return paid
+}
+
 /** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
 async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen> {
   const { context, purchases } = run
@@ -110,10 +131,7 @@ async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen
     const isAgreed = books.accounts.every(({ left, right, fault }) => left === right && fault === undefined)
     if (isAgreed || attempt === bookReadsMax) return books
     await pause(bookPauseMs, signal)
-    for (const payment of await payDoubted(marketOf(run))) {
-      doubted.push(payment)
-      run.recorder.see({ type: 'doubted', payment })
-    }
+    doubted.push(...(await payDoubted(run, signal)))
   }
 }
 
