@@ -125,6 +125,7 @@ export class Auditor {
     await book.catchUp()
     await (recover ? takeUpLost(context, client, this.#parts) : this.storeCheck.run())
     await queues.load()
+    await this.#parts.doubted.load()
     book.onChange((user, isLost) => (isLost ? queues.noteLost(user) : queues.noteTrust(user)))
     // a revocation may lower the W0 of users whose queue is in memory
     const countRevoked = (): number => context.home.members.revokedCount('auditor', context.home.name)
@@ -183,6 +184,7 @@ export class Auditor {
       blocked: count(({ blockSize }) => (blockSize === 0 ? 1 : 0)),
       refused: count(({ refusal }) => (refusal === undefined ? 0 : 1)),
       isStoreChecked: this.context.uncheckedUpTo === 0,
+      doubted: this.#parts.doubted.count,
       outbox: outbox.status(),
       channels: channels.book.status(),
       peers: client.connections(),

@@ -159,6 +159,7 @@ function statusText(status: Json): string {
     ['decided blocks', status.blocks],
     ['blocked users', status.blocked],
     ['refused users', status.refused],
+    ['doubted approvals', status.doubted && `${status.doubted} (see "mupib auditor frozen list")`],
     ...outboxPairs(status.outbox as Json),
   ])
 }

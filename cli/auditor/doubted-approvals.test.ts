@@ -1,11 +1,12 @@
 // An auditor loses its key and its store while a vendor is still unpaid.
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { type AnswerName, signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
+import { UnpaidStorage } from '../shared/unpaid-storage.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, rekey, said, type TestUser } from '../testing/auditor.ts'
 import { decideBlock } from '../testing/bank.ts'
@@ -24,13 +25,15 @@ let store: Database
 let user: TestUser
 let payment: PresentedPayment
 
+const overdue = () => ({ details: { deadline: Date.now() } })
+
 beforeEach(async () => {
   world = await AuditorWorld.start()
   former = openAuditorHome(world.home({ withholding: 2_000 }))
   user = await world.user(5)
-  payment = world.pay(user, user.tokens)
+  payment = world.pay(user, user.tokens, overdue())
 })
-afterEach(() => world.close())
+afterEach(() => world.close().finally(() => vi.restoreAllMocks()))
 
 async function recover(): Promise<void> {
   store = kept(createMemoryDatabase())
@@ -38,9 +41,14 @@ async function recover(): Promise<void> {
   world.onClose(() => auditor.close())
 }
 
-/** Presents the payment with an answer under the revoked certificate. */
-function show(answer: AnswerName = 'approved', key = former.key) {
-  const heading = { network: former.network, signer: former.fingerprint, payload: world.digest(payment), time: 1 }
+async function restart(database = store): Promise<void> {
+  await auditor.close()
+  auditor = await world.auditorAt(auditor.home, database, database !== store)
+}
+
+/** Presents the payment with an answer, by default under the revoked key. */
+function show(answer: AnswerName = 'approved', { key, fingerprint } = former) {
+  const heading = { network: former.network, signer: fingerprint, payload: world.digest(payment), time: 1 }
   const signed = signStatement({ kind: 'authorization', ...heading, answer, reason: '', block: 0 }, key)
   const shown = { authorization: statementToJson(signed) }
   return auditor.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
@@ -53,8 +61,8 @@ const rule = (ruling: 'pay' | 'cancel') => auditor.frozen.rule(world.digest(paym
 it('owes nothing until its operator says so, then pays once, and leaves the tokens to their holder', async () => {
   await recover()
   expect(said(await show())).toBe('declined store_lost')
-  await auditor.close()
-  auditor = await world.auditorAt(auditor.home, store)
+  await restart()
+  expect(auditor.status()).toMatchObject({ doubted: 1 })
   expect(await auditor.flush()).toMatchObject({ undone: 0 })
   expect([received(), (await auditBooks(auditor)).settlements]).toEqual([0n, []])
   expect(await auditor.frozen.list()).toEqual([
@@ -63,10 +71,38 @@ it('owes nothing until its operator says so, then pays once, and leaves the toke
 
   const rulings = await Promise.allSettled([rule('pay'), rule('pay')])
   expect(rulings).toMatchObject([{ value: 'released' }, { reason: { code: 'not_found' } }])
+  await restart()
   expect(said(await show())).toBe('approved')
   await auditor.flush()
   expect([received(), await auditor.frozen.list(), await brokenChecks()]).toEqual([4n, [], []])
   expect(auditor.context.store.block(user.key, 1)).toBeUndefined()
+})
+
+it('leaves them to their holder after another loss, whichever approval the vendor shows', async () => {
+  await recover()
+  await show()
+  await rule('pay')
+  await restart(createMemoryDatabase())
+  expect(said(await show('approved', auditor.home))).toBe('approved')
+  await auditor.flush()
+  expect([received(), auditor.context.store.block(user.key, 1)]).toEqual([4n, undefined])
+})
+
+it('pays only after the deadline, and needs no ruling once it sees an approval that holds', async () => {
+  payment = world.pay(user, user.tokens)
+  await recover()
+  await show()
+  await expect(rule('pay')).rejects.toMatchObject({ code: 'too_early' })
+  await show('approved', auditor.home)
+  expect(await auditor.frozen.list()).toEqual([])
+})
+
+it('does not let a vendor use up the room of a user by showing an approval again', async () => {
+  await recover()
+  const counted = vi.spyOn(UnpaidStorage.prototype, 'count')
+  await Promise.all([show(), show()])
+  await show()
+  expect(counted).toHaveBeenCalledOnce()
 })
 
 it('keeps a cancellation, against a ruling in progress and when the approval is shown again', async () => {
@@ -74,12 +110,13 @@ it('keeps a cancellation, against a ruling in progress and when the approval is 
   await show()
   const rulings = await Promise.allSettled([rule('pay'), rule('cancel')])
   expect(rulings).toMatchObject([{ reason: { code: 'not_found' } }, { value: 'cancelled' }])
+  await restart()
   expect(said(await show())).toBe('declined store_lost')
   expect([received(), await auditor.frozen.list()]).toEqual([0n, []])
 })
 
 it('covers the loss in a block that it had to take for a thief’s', async () => {
-  payment = world.pay(user, [...user.tokens.slice(1), altered(user.tokens[0]!)])
+  payment = world.pay(user, [...user.tokens.slice(1), altered(user.tokens[0]!)], overdue())
   decideBlock(world.net.ledger, user.identity.key, [payment])
   await recover()
   const declined = await auditor.authorization(world.digest(payment))
@@ -93,7 +130,7 @@ it('covers the loss in a block that it had to take for a thief’s', async () =>
 it('lists nothing that its key has not approved, or that no store would have', async () => {
   const overpriced = world.pay(user, user.tokens, { details: { price: 6n } })
   await recover()
-  await show('approved', keyOf('somebody'))
+  await show('approved', { ...former, key: keyOf('somebody') })
   await show('pending')
   payment = overpriced
   await expect(rule('pay')).rejects.toMatchObject({ code: 'not_found' })
@@ -114,5 +151,6 @@ it('lists an approval beside any number that another vendor shows', async () => 
       ...rows.payments.putPresented(payload, presented, 'auditor'),
     ]),
   )
+  await restart()
   expect((await auditor.frozen.list()).slice(listedOfVendorMax)).toMatchObject([{ vendor: 'vendor-1' }])
 })

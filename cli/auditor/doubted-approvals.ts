@@ -3,7 +3,9 @@
 // books until the operator has them paid (frozen-transfers.ts).
 import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { isoTime } from '../../proto/time.ts'
 import type { Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
 import type { BlockOf, DoubtedApproval } from './money-store.ts'
@@ -16,8 +18,8 @@ export class DoubtedApprovals {
   readonly #context: Context
   readonly #settling: Settling
   readonly #authorizations: Authorizations
-  /** Those that are being written. */
-  readonly #recent = new Map<Digest, DoubtedApproval>()
+  /** Payments without a ruling, including those that are being written. */
+  readonly #awaiting = new Set<Digest>()
 
   constructor(context: Context, settling: Settling, authorizations: Authorizations) {
     this.#context = context
@@ -25,21 +27,41 @@ export class DoubtedApprovals {
     this.#authorizations = authorizations
   }
 
+  async load(): Promise<void> {
+    for await (const { payload, isCancelled } of this.#context.money.doubtedApprovals())
+      if (!isCancelled && !this.#settling.isSettled(payload)) this.#awaiting.add(payload)
+  }
+
+  /** How many await a ruling. */
+  get count(): number {
+    return this.#awaiting.size
+  }
+
   /** Returns whether there is anything to note about an approval of this payment. */
   isNew(payload: Digest): boolean {
-    return !this.#known(payload) && !this.#settling.isSettled(payload)
+    const isNoted = this.#awaiting.has(payload) || this.#context.money.doubtedApproval(payload) !== undefined
+    return !isNoted && !this.#settling.isSettled(payload)
   }
 
   /** `worth` is the payment's, in minor units. */
   note(payload: Digest, { name, facts }: Certificate, worth: bigint): Change {
     this.#context.log({ kind: 'approval_doubted', payload, vendor: name })
+    this.#awaiting.add(payload)
     return this.#put({ payload, vendor: toHex(facts.publicKey), vendorName: name, worth, isCancelled: false })
   }
 
-  /** Returns the one for a payment, if it awaits a ruling. */
-  open(payload: Digest): DoubtedApproval | undefined {
-    const doubted = this.#known(payload)
-    return doubted && !doubted.isCancelled && !this.#settling.isSettled(payload) ? doubted : undefined
+  /** Ends the wait for a ruling. Returns false if there was none. */
+  takeOut(payload: Digest): boolean {
+    return this.#awaiting.delete(payload)
+  }
+
+  /** Throws `too_early` until the payment's deadline: by its later date, a recovery knows the transfer of a ruling. */
+  checkPayable(payload: Digest): void {
+    const { deadline } = this.#context.store.payments.presented(payload)!.payment.details
+    if (Date.now() <= deadline)
+      throw new MupibError('too_early', 'a doubted approval is paid only after the deadline of its payment', {
+        hint: `repeat this after ${isoTime(deadline)}`,
+      })
   }
 
   /** Returns those that await a ruling, up to a limit for each vendor. */
@@ -48,7 +70,7 @@ export class DoubtedApprovals {
     for await (const doubted of this.#context.money.doubtedApprovals()) {
       const listed = byVendor.get(doubted.vendorName) ?? []
       byVendor.set(doubted.vendorName, listed)
-      if (listed.length < listedOfVendorMax && this.open(doubted.payload)) listed.push(doubted)
+      if (listed.length < listedOfVendorMax && this.#awaiting.has(doubted.payload)) listed.push(doubted)
     }
     return [...byVendor.values()].flat()
   }
@@ -67,15 +89,7 @@ export class DoubtedApprovals {
     return this.#put({ ...doubted, isCancelled: true })
   }
 
-  #known(payload: Digest): DoubtedApproval | undefined {
-    return this.#recent.get(payload) ?? this.#context.money.doubtedApproval(payload)
-  }
-
   #put(doubted: DoubtedApproval): Change {
-    this.#recent.set(doubted.payload, doubted)
-    const done = (): void => {
-      if (this.#recent.get(doubted.payload) === doubted) this.#recent.delete(doubted.payload)
-    }
-    return { operations: [this.#context.money.putDoubtedApproval(doubted)], done }
+    return { operations: [this.#context.money.putDoubtedApproval(doubted)] }
   }
 }

@@ -62,7 +62,7 @@ export class FrozenTransfers {
   }
 
   /**
-   * Has a frozen transfer sent to its bank after all, or takes it out of the books. Throws `not_found`, and what asking
+   * Has a frozen transfer sent to its bank after all, or takes it out of the books. Throws `not_found`, `too_early`, and what asking
    * the bank throws: what that has paid for the payment belongs in the books, whatever the ruling.
    */
   async rule(payment: Digest, ruling: Ruling): Promise<Ruled> {
@@ -87,11 +87,12 @@ export class FrozenTransfers {
   }
 
   async #ruleOnDoubted(payment: Digest, ruling: Ruling): Promise<Ruled> {
-    if (!this.#context.money.doubtedApproval(payment)) throw notFrozen(payment)
+    const doubted = this.#context.money.doubtedApproval(payment)
+    if (!doubted) throw notFrozen(payment)
+    if (ruling === 'pay') this.#doubted.checkPayable(payment)
     const blocks = ruling === 'pay' ? await this.#blocksOf(payment) : undefined
     // another ruling may have come first
-    const doubted = this.#doubted.open(payment)
-    if (!doubted) throw notFrozen(payment)
+    if (!this.#doubted.takeOut(payment)) throw notFrozen(payment)
     await this.#context.write(blocks ? this.#doubted.pay(doubted, blocks) : [this.#doubted.cancel(doubted)])
     return blocks ? 'released' : 'cancelled'
   }

@@ -79,6 +79,9 @@ export function paysVendor(
   return bank === own.bank && amount >= wholeShareOf(worth, own.withholdingBp)
 }
 
+/** No payment is queued after its deadline. A later transfer may be for one whose user has got the tokens back. */
+export const isBelated = ({ time }: Transfer, { details }: PresentedPayment): boolean => time > details.deadline
+
 /** Returns whether a lost store has paid for a payment that this one has given up, and has not booked. */
 export function isUnbooked({ home, store, money }: Context, { payload, signer, amount }: Transfer): boolean {
   if (store.payments.authorization(payload)?.statement.reason !== storeLost || money.settlement(payload)) return false
@@ -114,7 +117,9 @@ export class LostPayments {
       // a vendor that has delivered must not lose its claim, and one that only says so is not paid by that
       if (!isApproval(shown?.authorization) && this.#isBait(known, payment, vendor))
         return { approval: undefined, isOpen: false }
-      return { approval: known, isOpen: known.statement.block === 0 && this.#isUsable(payment) }
+      const { transfer } = this.#context.money.settlement(digest) ?? {}
+      const wasQueued = known.statement.block === 0 && !(transfer && isBelated(transfer.statement, payment))
+      return { approval: known, isOpen: wasQueued && this.#isUsable(payment) }
     }
     if (known && known.statement.reason !== storeLost) return undefined
     const approval = ownStatement(this.#context.home, 'authorization', shown?.authorization, digest)
@@ -186,6 +191,7 @@ export class LostPayments {
       return
     }
     this.#context.salesWindow.noteSale()
+    doubted.takeOut(digest)
     const user = toHex(payment.holder)
     const payee = toHex(vendor.facts.publicKey)
     const ordered = ownStatement(home, 'transfer', shown?.transfer, digest)

@@ -157,6 +157,16 @@ it('but not if somebody else was paid for it', async () => {
   expect(said(await present(await recoverWith(store)))).toBe('declined store_lost')
 })
 
+it('and it is not queued if it was paid for after its deadline, when its tokens may have been given up', async () => {
+  await closeBlock()
+  const { payment, digest: payload } = await world.buy(first, user, user.tokens.slice(6, 11))
+  const { network, fingerprint: signer, key, certificate } = first.home
+  const order = { network, signer, payload, bank: 'bank', payee: world.vendor.key.publicKey, amount: 4n }
+  const belated = signStatement({ kind: 'transfer', ...order, time: payment.details.deadline + 1 }, key)
+  await world.bank.transfer([belated], certificate)
+  expect((await recoverWith(store)).queues.state(user.key)).toMatchObject({ queue: [], held: [] })
+})
+
 /**
  * Recovers a copy whose open block is decided. The ledger decides the lost store's next block before the auditor has the
  * answer to its own. Returns the auditor, and a call that lets this answer through.

@@ -15,7 +15,7 @@ import { toMupibError } from '../shared/errors.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
-import { isUnbooked, paysVendor } from './lost-payments.ts'
+import { isBelated, isUnbooked, paysVendor } from './lost-payments.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
@@ -280,7 +280,8 @@ async function forgetWaiting({ store, home }: Context, parts: RecoveryParts, pai
     for (const { sequence, digest, payment } of await store.openPayments(user)) {
       if (inBlock.includes(sequence) || store.payments.hasFinalAnswer(digest)) continue
       const transfer = paid.get(digest)
-      if (transfer && paysVendor(home, transfer.statement, payment.worth, [toHex(payment.vendor)])) {
+      const isInTime = transfer && !isBelated(transfer.statement, payment.payment)
+      if (isInTime && paysVendor(home, transfer.statement, payment.worth, [toHex(payment.vendor)])) {
         changes.push(...takeUpTransfer(parts, transfer, payment))
         continue
       }
