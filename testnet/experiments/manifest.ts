@@ -85,10 +85,10 @@ const actions = {
   followLeader: z
     .strictObject({ every: duration.default(500) })
     .transform(({ every }): { readonly looksEvery: number } => ({ looksEvery: every })),
-  /** Each packet to or from these processes, HTTP or not, breaks its connection with this probability. */
-  lostCalls: z.strictObject({ nodes: targets, rate: share }),
+  /** Each packet to or from these processes, HTTP or not, breaks its connection with this probability. `peers` limits it to packets to or from those. */
+  lostCalls: z.strictObject({ nodes: targets, peers: targets.optional(), rate: share }),
   /** Each packet to or from these processes takes up to so much longer. */
-  slowCalls: z.strictObject({ nodes: targets, by: duration }),
+  slowCalls: z.strictObject({ nodes: targets, peers: targets.optional(), by: duration }),
   // processes
   kill: z.strictObject({ nodes: targets }),
   /** At a write or a send, drawn from the seed. */
@@ -294,6 +294,11 @@ const load = z
         twoVendors: share.default(0),
       })
       .prefault({}),
+      .number()
+      .int()
+      .min(1)
+      .max(limits.blockGroups - 1)
+      .optional(),
     /** Share of the purchases after which the user gives a token back to the bank; a cheat gives back one that it has spent. */
     returns: share.default(0),
     /** Share of the honest payments that an auditor sees in flight and puts into its own blocks, although they name another one. */

@@ -46,12 +46,15 @@ export function disturbPackets(parties: readonly string[], fault: PacketFault): 
   return () => packetFaults().delete(fault)
 }
 
+const isAmong = (parties: readonly string[], life: Life | undefined): boolean =>
+  life !== undefined && parties.includes(life.party.name)
+
 /** Draws by how many milliseconds faults delay a packet between these two; undefined if they lose it. */
 function drawLateMs(ends: readonly (Life | undefined)[]): number | undefined {
   const { random } = currentScheduler()!
   let ms = 0
-  for (const [{ lostShare, lateMs }, parties] of packetFaults()) {
-    if (!ends.some(end => end && parties.includes(end.party.name))) continue
+  for (const [{ lostShare, lateMs, peers }, parties] of packetFaults()) {
+    if (!ends.some((end, at) => isAmong(parties, end) && (!peers || isAmong(peers, ends[1 - at])))) continue
     if (random.chance(lostShare)) return undefined
     ms += random.below(lateMs + 1)
   }

@@ -15,6 +15,8 @@ export interface PacketFault {
   readonly lostShare: number
   /** It is late by up to so many milliseconds. */
   readonly lateMs: number
+  /** Only if one of these folders has the process at the other end. */
+  readonly peers?: readonly string[] | undefined
 }
 
 /** Gives a fault to the processes whose folders these are, relative to the network's. Returns what ends it. Throws `Skipped`. */

@@ -6,7 +6,7 @@ import { pauseActor, resumeActor } from '../../../network/control.ts'
 import { processesUntil } from '../../../network/process-table.ts'
 import type { Launch } from '../../../network/start-process.ts'
 import { pause as pauseFor } from '../../../shared/waiting.ts'
-import { type Begin, type Begun, type FaultContext, forAll, named, nothingToEnd } from './fault.ts'
+import { type ActionOf, type Begin, type Begun, type FaultContext, forAll, named, nothingToEnd } from './fault.ts'
 import { disturbPackets, endBetweenSteps, needLimits, type PacketFault } from './machine.ts'
 
 const run = promisify(execFile)
@@ -89,21 +89,28 @@ export const slowCpu: Begin<'slowCpu'> = async ({ field, signal }, action) => {
 
 async function disturbed(
   { field }: FaultContext,
-  targets: readonly string[],
+  action: ActionOf<'lostCalls' | 'slowCalls'>,
   fault: PacketFault,
   what: string,
 ): Promise<Begun> {
-  const nodes = await field.resolve(targets)
-  const folders = nodes.map(name => path.relative(field.files.dir, field.actor(name).folder))
-  const end = disturbPackets(folders, fault)
-  return { nodes, text: `packets of ${named(nodes)} ${what}`, end: async () => end() }
+  const nodes = await field.resolve(action.nodes)
+  const peers = action.peers && (await field.resolve(action.peers))
+  const folderOf = (name: string): string => path.relative(field.files.dir, field.actor(name).folder)
+  const end = disturbPackets(nodes.map(folderOf), { ...fault, peers: peers?.map(folderOf) })
+  const whose = peers ? `between ${named(nodes)} and ${named(peers)}` : `of ${named(nodes)}`
+  return { nodes: [...nodes, ...(peers ?? [])], text: `packets ${whose} ${what}`, end: async () => end() }
 }
 
-export const lostCalls: Begin<'lostCalls'> = (context, { nodes, rate }) =>
-  disturbed(context, nodes, { lostShare: rate, lateMs: 0 }, `break their connection, ${rate * 100} % of them`)
+export const lostCalls: Begin<'lostCalls'> = (context, action) =>
+  disturbed(
+    context,
+    action,
+    { lostShare: action.rate, lateMs: 0 },
+    `break their connection, ${action.rate * 100} % of them`,
+  )
 
-export const slowCalls: Begin<'slowCalls'> = (context, { nodes, by }) =>
-  disturbed(context, nodes, { lostShare: 0, lateMs: by }, `are up to ${by} ms late`)
+export const slowCalls: Begin<'slowCalls'> = (context, action) =>
+  disturbed(context, action, { lostShare: 0, lateMs: action.by }, `are up to ${action.by} ms late`)
 
 /** Starts processes in another way until the fault ends. */
 async function launched(
