@@ -43,6 +43,8 @@ export class WalletShopper extends Shopper {
   wallet: Wallet
   #restarting: Promise<void> | undefined
   #recovery: Promise<unknown> | undefined
+  /** When the last complete recovery began, in milliseconds since 1970. */
+  #askedAt = 0
   /** How far the last recovery came with each open entry. */
   #recovered: Awaited<ReturnType<Wallet['recover']>> | undefined
 
@@ -135,12 +137,20 @@ export class WalletShopper extends Shopper {
     while (isOpen(latest) && !signal.aborted && Date.now() < endsAt) {
       await atMost(endsAt - Date.now(), this.#recover())
       while (this.#restarting !== undefined) await this.#restarting
-      const stored = this.wallet.book.store.entry(entry.number)
-      if (stored?.kind !== 'payment' || stored.digest !== entry.digest) return undefined
+      const stored = this.#stored(entry)
+      if (!stored) return undefined
       latest = stored
       if (isOpen(latest)) await pauseAfter(since, signal)
     }
-    return latest
+    if (!isOpen(latest) || signal.aborted || this.#askedAt > entry.payment.details.deadline) return latest
+    // A recovery waits for the long poll of any payment, so the auditor may never have been asked about this one.
+    await atMost(againMs, this.#withWallet(wallet => wallet.recover()).catch(unlessBug))
+    return signal.aborted ? latest : this.#withWallet(async () => this.#stored(entry))
+  }
+
+  #stored({ number, digest }: PaymentEntry): PaymentEntry | undefined {
+    const stored = this.wallet.book.store.entry(number)
+    return stored?.kind === 'payment' && stored.digest === digest ? stored : undefined
   }
 
   /** Gets back the tokens of payments that vendors refused: only an auditor's word frees them. */
@@ -187,7 +197,9 @@ export class WalletShopper extends Shopper {
   /** Runs one recovery for everybody who asks for it at the same time. */
   #recover(): Promise<unknown> {
     this.#recovery ??= this.#withWallet(async wallet => {
+      const began = Date.now()
       const recovered = await wallet.recover()
+      this.#askedAt = began
       for (const { problem } of [recovered, ...recovered.outcomes]) if (problem) unlessBug(problem)
       if (wallet === this.wallet) this.#recovered = recovered
     })
