@@ -294,6 +294,8 @@ const load = z
         twoVendors: share.default(0),
       })
       .prefault({}),
+    /** Forged tokens in a forged payment, at most; left out, one. Each names a publication of its own. */
+    forgeries: z
       .number()
       .int()
       .min(1)

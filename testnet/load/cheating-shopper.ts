@@ -111,14 +111,14 @@ export class CheatingShopper extends Shopper {
 
   /** Signs a payment of so many tokens, to be offered within `deadlineMs`. Throws `insufficient_tokens`. */
   sign(purchase: Omit<Purchase, 'time' | 'user'>, count: number, deadlineMs = this.options.deadlineMs): SignedPurchase {
-    const { vendor, item, price, behaviour, doubleSpends } = purchase
+    const { vendor, item, price, behaviour, doubleSpends, forgeries } = purchase
     const { network, key } = this.home
     const time = Date.now()
     const nonce = randomBytes(16).toString('hex')
     const details = { vendor, item, price, nonce, deadline: time + deadlineMs }
     const auditor = this.#auditors[this.#payments++ % this.#auditors.length]!
     const heading = { auditor, time, information: informationDigest(network, details) }
-    const made = this.purse.pay(behaviour, count, heading, doubleSpends)
+    const made = this.purse.pay(behaviour, count, heading, behaviour === 'forged' ? forgeries : doubleSpends)
     return { ...made, payment: { ...made.payment, holder: key.publicKey, details } }
   }
 

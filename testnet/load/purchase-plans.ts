@@ -12,6 +12,8 @@ export interface PurchaseRates {
   readonly rate: number
   /** Tokens of a payment, at most. */
   readonly tokens: number
+  /** Forged tokens in a forged payment, at most. */
+  readonly forgeries?: number | undefined
   /** Share of the purchases after which the user gives a token back to the bank. */
   readonly returns: number
   /** Share of the payments that cheat, by what they do. */
@@ -81,7 +83,7 @@ function* purchasesOf(
   user: string,
   { count, rate, behaviours }: Group,
   place: number,
-  about: { readonly tokens: number; readonly tokenValue: bigint; readonly vendors: readonly string[] },
+  about: Pick<PurchaseRates & PlanOptions, 'tokens' | 'forgeries' | 'tokenValue' | 'vendors'>,
   random: SeededRandom,
 ): Generator<Purchase> {
   const { vendors, tokenValue } = about
@@ -90,7 +92,8 @@ function* purchasesOf(
     const at = random.integer(0, vendors.length - 1)
     const drawn = draw(behaviours, random)
     const purchase = { time: (number * 1_000) / rate, user, vendor: vendors[at]!, item: `item at ${price}`, price }
-    if (drawn !== 'two-vendors') yield { ...purchase, behaviour: drawn }
+    if (drawn === 'forged') yield { ...purchase, behaviour: drawn, forgeries: about.forgeries }
+    else if (drawn !== 'two-vendors') yield { ...purchase, behaviour: drawn }
     else {
       yield { ...purchase, behaviour: 'honest' }
       yield { ...purchase, vendor: vendors[(at + 1) % vendors.length]!, behaviour: 'double-spend' }
@@ -109,7 +112,7 @@ export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: s
       const name = onlyName ?? `${group.name}-${place + 1}`
       const payments = (group.rate / group.count) * seconds
       const needed = Math.ceil((payments + Math.min(spareMax, payments + 1)) * rates.tokens)
-      const about = { ...options, tokens: rates.tokens }
+      const about = { ...rates, ...options }
       const isHonest = group.name === 'user'
       return {
         name,

@@ -87,4 +87,10 @@ describe('a cheating purse', () => {
     expect(forged.tokens[0]!.group.publication).toBeGreaterThan(1)
     expect(wallet.balance).toBe(before - 1)
   })
+
+  test('several forged tokens each name another publication', () => {
+    const { tokens } = filledWallet(5).wallet.pay('forged', 4, at(10), 3).payment
+    expect(tokens.map(isGenuine)).toEqual([false, false, false, true])
+    expect(new Set(tokens.map(({ group }) => group.publication)).size).toBe(4)
+  })
 })

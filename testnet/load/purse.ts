@@ -59,9 +59,9 @@ export class Purse {
     return this.#free.splice(0, count)
   }
 
-  /** Signs a payment of `count` tokens; one that double-spends spends `doubleSpends` of them again. */
-  pay(behaviour: Behaviour, count: number, heading: PaymentHeading, doubleSpends = count): MadePayment {
-    const { tokens, taken } = this.#tokensFor(behaviour, count, doubleSpends)
+  /** Signs a payment of `count` tokens; `bad` of them are spent again (by default all) or forged (by default one). */
+  pay(behaviour: Behaviour, count: number, heading: PaymentHeading, bad?: number): MadePayment {
+    const { tokens, taken } = this.#tokensFor(behaviour, count, bad)
     this.#spent.push(...taken)
     return { payment: this.sign(tokens, heading), taken }
   }
@@ -76,7 +76,7 @@ export class Purse {
   #tokensFor(
     behaviour: Behaviour,
     count: number,
-    doubleSpends: number,
+    bad: number | undefined,
   ): { tokens: readonly LooseToken[]; taken: readonly LooseToken[] } {
     switch (behaviour) {
       case 'honest':
@@ -85,7 +85,7 @@ export class Purse {
         return { tokens: taken, taken }
       }
       case 'double-spend': {
-        const again = tokensSpentAgain(this.#spent, doubleSpends, count)
+        const again = tokensSpentAgain(this.#spent, bad ?? count, count)
         for (const token of again) this.#spentAgain.add(token)
         const taken = this.take(count - again.length)
         return { tokens: [...again, ...taken], taken }
@@ -97,9 +97,10 @@ export class Purse {
         return { tokens: [...taken, alter(model)], taken }
       }
       case 'forged': {
-        const [model, ...taken] = this.take(count)
-        this.#free.unshift(model!)
-        return { tokens: [this.#forge(model!), ...taken], taken }
+        const taken = this.take(count)
+        const models = taken.splice(0, bad ?? 1)
+        this.#free.unshift(...models)
+        return { tokens: [...models.map(model => this.#forge(model)), ...taken], taken }
       }
     }
   }

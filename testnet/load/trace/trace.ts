@@ -22,6 +22,8 @@ export interface Purchase {
   readonly behaviour: Behaviour
   /** With `double-spend`: how many of the purchase's tokens, in the trace as `double-spend:K`; left out, all of them. */
   readonly doubleSpends?: number
+  /** Of a forged one: how many of its tokens are forged at most; by default one. Trace files do not hold it. */
+  readonly forgeries?: number | undefined
 }
 
 /** Most purchases in a trace, and most bytes of an item's name. */
