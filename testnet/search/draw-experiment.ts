@@ -4,6 +4,7 @@ import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
 import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
+import { withClientLinks } from './client-links.ts'
 import { withOtherLoad } from './loads.ts'
 import { once, withTwists } from './twists.ts'
 
@@ -79,7 +80,7 @@ export function drawExperiment(seed: number): Manifest {
     attack.push({ every: '250ms', oldWallet: {} })
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
-  return withOtherLoad(seed, withTwists(seed, { ...manifest, faults }))
+  return withOtherLoad(seed, withClientLinks(seed, withTwists(seed, { ...manifest, faults })))
 }
 
 /** Most members that are revoked get a new key, and some second auditors are not there from the start. */

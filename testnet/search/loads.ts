@@ -3,9 +3,10 @@
 import { Random } from '../../consensus/random.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Fault, Manifest } from '../experiments/manifest.ts'
+import { clientLinksFrom } from './client-links.ts'
 import { isLossOfBank, isSlowRun } from './twists.ts'
 
-/** From this seed on, a schedule has one of the loads below. */
+/** From this seed on, a schedule has one of the first four loads below. From `clientLinksFrom` on, some have the last. */
 const otherLoadsFrom = 3_000_000
 
 /** So seldom that each record has to get through without the help of a later one. */
@@ -43,8 +44,18 @@ function poor(random: Random, manifest: Manifest): Manifest {
   return { ...manifest, load: { ...load, stock: 100 }, faults: [...faults, emptying] }
 }
 
+/** Forged tokens, each of another publication: a queue has more groups than a record holds, long before it reaches W. */
+function forged(random: Random, manifest: Manifest): Manifest {
+  const { network, load } = manifest
+  if (network.kilobytesPerSecond !== undefined) return manifest
+  const tokens = limits.blockGroups - 1
+  const sizes = { tokens, forgeries: tokens, blockSize: random.between(tokens, limits.paymentTokens) }
+  return { ...manifest, load: { ...load, ...sizes, rate: 8, probes: 0.5, cheats: { ...load.cheats, forged: 0.4 } } }
+}
+
 export function withOtherLoad(seed: number, manifest: Manifest): Manifest {
   if (seed < otherLoadsFrom || isSlowRun(manifest)) return manifest
   const random = new Random(seed).fork(91)
+  if (seed >= clientLinksFrom) return seed % 7 === 0 ? forged(random, manifest) : manifest
   return random.pick([sparse, large, crowded, poor])(random, manifest)
 }

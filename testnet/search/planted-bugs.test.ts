@@ -86,6 +86,14 @@ test.for<Case>([
     network: { banks: 2 },
     load: { stock: '200ms' },
   },
+  {
+    bug: 'nobody-else-asked',
+    finding: /auditor waited \d+ ms/,
+    faults: [{ at: '500ms', lostCalls: { nodes: 'auditor', peers: ['v1', 'v2', 'v3'], rate: 1 } }],
+    faultsLast: '10s',
+    network: { validators: 4, delay: '100ms' },
+    load: { users: 4, rate: 8, blockSize: 1 },
+  },
 ])('$bug is gone, and would be found again', async ({ bug, finding, faults, faultsLast = '900ms', network, load }) => {
   const manifest = manifestSchema.parse({
     name: bug,

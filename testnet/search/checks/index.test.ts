@@ -269,6 +269,22 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
       { type: 'return', call: 1, result: 'ok', code: undefined, height: 1, tokens: [], at: isOver ? 502 : 501 },
     ],
   ],
+  [
+    'reaches one honest validator',
+    'a late verdict',
+    isOver => [
+      fault('lostCalls', 'v2', 'packets between'),
+      { type: 'verdict', auditor: 'auditor', record: 'r', latencyMs: isOver ? 8_001 : 8_000 },
+    ],
+  ],
+  [
+    'reaches one honest validator',
+    'or none',
+    isOver => [
+      fault('lostCalls', isOver ? 'v2' : 'v1', 'packets between'),
+      { type: 'verdict', auditor: 'auditor', record: 'r', latencyMs: 9_000 },
+    ],
+  ],
   ['the network is at rest', 'views', isOver => [rest('v1', 0, isOver ? 3 : 2)]],
   [
     'only records without a predecessor',

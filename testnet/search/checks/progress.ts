@@ -1,8 +1,9 @@
 // Rules of progress: nothing stays open, nobody waits for long, and in the end all are at rest.
 import { waitMsMax } from '../../../cli/auditor/intake.ts'
 import { pauses } from '../../../cli/vendor/retries.ts'
+import { clientSettings } from '../../../node/client/settings.ts'
 import { leaderOf } from '../../../proto/chain.ts'
-import { recoveryOf } from '../../experiments/checkers/healing.ts'
+import { recoveryOf, verdictBoundMs } from '../../experiments/checkers/healing.ts'
 import {
   brief,
   counted,
@@ -124,6 +125,25 @@ const answeredSoon: Checker = run => {
   return inquiry.finding()
 }
 
+/** I9 if nothing is broken but links of clients, and none to one honest validator. A client may first wait for the others. */
+const oneLinkSuffices: Checker = run => {
+  const inquiry = new Inquiry('I9', 'an auditor that reaches one honest validator gets its verdicts')
+  const faults = [...eventsOf(run, 'fault')]
+  const isOnlyLinks = faults.length > 0 && faults.every(({ text }) => text.startsWith('packets between'))
+  const isOneSpared = honestOf(run).some(name => faults.every(({ nodes }) => !nodes.includes(name)))
+  if (!isOnlyLinks || !isOneSpared) return inquiry.finding()
+  for (const { at, auditor, record, latencyMs } of eventsOf(run, 'verdict')) {
+    inquiry.checked += 1
+    const boundMs = verdictBoundMs(run, at, run.adversaries.length) + clientSettings.answerMs
+    if (latencyMs > boundMs)
+      inquiry.broken(
+        `${auditor} waited ${Math.round(latencyMs)} ms for ${brief(record)}, where ${boundMs} ms are allowed`,
+      )
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'verdict'))
+  return inquiry.finding()
+}
+
 /** I9: whoever has nothing to decide does nothing: validators make an empty block only now and then. */
 const restsInTheEnd: Checker = run => {
   const inquiry = new Inquiry('I9', 'with nothing left to decide the network is at rest')
@@ -208,6 +228,7 @@ export const progressCheckers = [
   allFinished,
   decidedSoon,
   answeredSoon,
+  oneLinkSuffices,
   restsInTheEnd,
   onlyOrphansWait,
   forgeriesDelayNobody,

@@ -1,0 +1,62 @@
+// Faults between clients of the ledger and some of the validators. Other faults hit all links of a client alike, and are
+// over before most of its timeouts.
+import { Random } from '../../consensus/random.ts'
+import type { Action, Fault, Manifest } from '../experiments/manifest.ts'
+import { isSlowRun } from './twists.ts'
+
+/** From this seed on, schedules have these faults. */
+export const clientLinksFrom = 4_000_000
+
+/** How long they last alone, and at least among others; in milliseconds. */
+const aloneMs = 14_000
+const mixedMs = 4_000
+
+/** Cuts, breaks or delays a client's links to some of these validators. */
+function drawBadLinks(random: Random, client: string, validators: readonly string[], faultsMs: number): Fault {
+  const links = { nodes: [client], peers: random.shuffle(validators).slice(random.below(validators.length)) }
+  const trouble = random.pick<Action>([
+    { ...links, action: 'lostCalls', rate: 1 },
+    { ...links, action: 'lostCalls', rate: random.pick([0.05, 0.3, 1]) },
+    { ...links, action: 'slowCalls', by: random.pick([400, faultsMs >> 1]) },
+  ])
+  const at = random.below(faultsMs >> 2)
+  // late packets arrive before the phase ends
+  return { at, lasts: faultsMs - at - (trouble.action === 'slowCalls' ? trouble.by : 0), every: undefined, ...trouble }
+}
+
+/**
+ * Gives every client bad links, but none to one honest validator. They either replace the drawn faults and last long,
+ * or come on top of them while a validator falls behind and a client starts again.
+ */
+export function withClientLinks(seed: number, manifest: Manifest): Manifest {
+  if (seed < clientLinksFrom || isSlowRun(manifest)) return manifest
+  const random = new Random(seed).fork(92)
+  const { network, load, phases, faults } = manifest
+  const validators = Array.from({ length: network.validators }, (_, index) => `v${index + 1}`)
+  const spared = random.pick(validators.filter(name => !(name in network.byzantine)))
+  const others = validators.filter(name => name !== spared)
+  const clients = [
+    ...['bank', 'bank-2'].slice(0, network.banks),
+    ...['auditor', 'auditor-2'].slice(0, network.auditors),
+  ]
+  // on narrow links, verdicts are late whatever a client does
+  const isAlone = random.chance(0.35) && network.kilobytesPerSecond === undefined
+  const longer = { ...phases, faults: isAlone ? aloneMs : Math.max(mixedMs, phases.faults) }
+  const links = clients.map(client => drawBadLinks(random, client, others, longer.faults))
+  if (isAlone) {
+    // small blocks and distant validators, so that a record is on its way whenever a link breaks
+    const waiting = { network: { ...network, delay: 100 }, load: { ...load, rate: 4, probes: 1, blockSize: 2 } }
+    return { ...manifest, ...waiting, phases: longer, faults: links }
+  }
+  const more: Fault[] = [
+    {
+      at: random.below(mixedMs / 2),
+      lasts: undefined,
+      every: undefined,
+      action: 'isolate',
+      nodes: [random.pick(validators)],
+    },
+    { at: random.below(mixedMs), lasts: 60, every: undefined, action: 'kill', nodes: [random.pick(clients)] },
+  ]
+  return { ...manifest, phases: longer, faults: [...faults, ...links, ...more] }
+}
