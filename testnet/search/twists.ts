@@ -108,7 +108,7 @@ export const isLossOfBank = (fault: Fault): boolean => isLossOf('bank', fault) |
 function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor', mayBait: boolean): Manifest {
   const { phases } = manifest
   if (changesCertificate(manifest.faults, member) || isSlowRun(manifest)) return manifest
-  // tills cannot bring back to a lost store what a revoked key had signed
+  // a lost store takes nothing back under a revoked key by itself (`withKeyAndStoreLost`)
   const others = manifest.faults.filter(fault => fault.action !== 'oldWallet' && !isLossOf(member, fault))
   const when = {
     at: random.below(phases.faults >> 1),
@@ -123,6 +123,30 @@ function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor
   const bait = mayBait && !others.some(isLossOfBank)
   const theft: Fault = { ...when, action: 'stealKey', member, tricks: isQuiet ? [] : tricks, accomplice, bait }
   return withTimeToRecover({ ...manifest, faults: [...others, theft] })
+}
+
+/** From this seed on, schedules have `withKeyAndStoreLost` in place of the twists. */
+export const keyAndStoreFrom = 5_000_000
+
+/** An auditor loses its store about when its key is stolen, or is revoked while the bank is away and vendors are unpaid. */
+export function withKeyAndStoreLost(seed: number, plain: Manifest): Manifest {
+  if (isSlowRun(plain)) return plain
+  const random = new Random(seed).fork(93)
+  const faultsMs = plain.phases.faults
+  const others = plain.faults.filter(fault => !partyHitBy(fault) && fault.action !== 'oldWallet')
+  const at = random.between(faultsMs >> 1, faultsMs - 1)
+  const revocation: Fault[] = [
+    { ...once, at: random.below(300), action: 'kill', nodes: ['bank'] },
+    { ...once, at: faultsMs >> 1, action: 'revoke', member: 'auditor' },
+    { ...once, at: faultsMs >> 1, action: 'admit', member: 'auditor' },
+  ]
+  const rekeyed = random.chance(0.5)
+    ? withTheft(random, { ...plain, faults: others }, 'auditor', false)
+    : withTimeToRecover({ ...plain, faults: [...others, ...revocation] })
+  const action = random.pick(['wipe', 'oldSnapshot'] as const)
+  const loss: Fault = { at, lasts: 300, every: undefined, action, nodes: ['auditor'], rejoin: true }
+  // a start with the revoked key takes half a minute to fail, in which a busy load would use up the run's events
+  return { ...rekeyed, load: { ...rekeyed.load, probes: 1 }, faults: [...rekeyed.faults, loss] }
 }
 
 /** Faults of the bank hit either of two, and most of the time somebody goes to and fro between them. */

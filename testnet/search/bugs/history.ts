@@ -236,4 +236,9 @@ export const formerBugs: readonly PlantedBug[] = [
     'a recovered auditor approves every payment for which a thief has transferred nothing',
     change('cli/auditor/lost-payments.ts', 'if (!isUnpaid) return', 'if (!isUnpaid || BUG) return'),
   ),
+  bug(
+    'doubted-approval-dropped',
+    'an auditor that has lost key and store does not tell its operator whom it may owe',
+    change('cli/auditor/lost-payments.ts', '...(isDoubted ?', '...(isDoubted && !BUG ?'),
+  ),
 ]
