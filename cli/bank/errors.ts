@@ -13,7 +13,7 @@ export const naming =
       throw error
     throw new MupibError('no_account', `${name} has no account at this bank`, {
       ...error.fields,
-      hint: `mupib bank open ${name}`,
+      hint: `mupib bank open ${name} (or the file of that party's certificate)`,
     })
   }
 
