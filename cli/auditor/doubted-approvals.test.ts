@@ -14,7 +14,7 @@ import { altered } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
 import type { AuditorHome } from './context.ts'
-import { listedOfVendorMax } from './doubted-approvals.ts'
+import { listedOfVendorMax, signingMsMax } from './doubted-approvals.ts'
 import { openAuditorHome } from './home.ts'
 import { booksJson } from './reports.ts'
 
@@ -25,7 +25,7 @@ let store: Database
 let user: TestUser
 let payment: PresentedPayment
 
-const overdue = () => ({ details: { deadline: Date.now() } })
+const overdue = () => ({ details: { deadline: Date.now() - signingMsMax } })
 
 beforeEach(async () => {
   world = await AuditorWorld.start()
@@ -47,8 +47,8 @@ async function restart(database = store): Promise<void> {
 }
 
 /** Presents the payment with an answer, by default under the revoked key. */
-function show(answer: AnswerName = 'approved', { key, fingerprint } = former) {
-  const heading = { network: former.network, signer: fingerprint, payload: world.digest(payment), time: 1 }
+function show(answer: AnswerName = 'approved', { key, fingerprint } = former, time = 1) {
+  const heading = { network: former.network, signer: fingerprint, payload: world.digest(payment), time }
   const signed = signStatement({ kind: 'authorization', ...heading, answer, reason: '', block: 0 }, key)
   const shown = { authorization: statementToJson(signed) }
   return auditor.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
@@ -86,6 +86,15 @@ it('leaves them to their holder after another loss, whichever approval the vendo
   expect(said(await show('approved', auditor.home))).toBe('approved')
   await auditor.flush()
   expect([received(), auditor.context.store.block(user.key, 1)]).toEqual([4n, undefined])
+})
+
+it.for([
+  [signingMsMax, 5],
+  [signingMsMax + 1, undefined],
+])('queues for a lost approval from %i ms after the deadline, of which no bank knows: %s', async ([lateMs, tokens]) => {
+  await recover()
+  expect(said(await show('approved', auditor.home, payment.details.deadline + lateMs!))).toBe('approved')
+  expect(auditor.queues.state(user.key)?.queuedTokens).toBe(tokens)
 })
 
 it('pays only after the deadline, and needs no ruling once it sees an approval that holds', async () => {

@@ -6,6 +6,7 @@ import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { isoTime } from '../../proto/time.ts'
+import type { PresentedPayment } from '../shared/payment.ts'
 import type { Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
 import type { BlockOf, DoubtedApproval } from './money-store.ts'
@@ -13,6 +14,16 @@ import type { Settling } from './settling.ts'
 
 /** A thief's vendor must not make the list too long to be sent. */
 export const listedOfVendorMax = 1_000
+
+/** Far longer than from checking a payment's deadline to signing its approval and transfer, in milliseconds. */
+export const signingMsMax = 5_000
+
+/**
+ * Returns whether an approval or a transfer was signed too late for a payment that was queued when it first came. It may
+ * stem from a ruling then, so the user may have the tokens back.
+ */
+export const isBelated = ({ time }: { readonly time: number }, { details }: PresentedPayment): boolean =>
+  time > details.deadline + signingMsMax
 
 export class DoubtedApprovals {
   readonly #context: Context
@@ -55,12 +66,12 @@ export class DoubtedApprovals {
     return this.#awaiting.delete(payload)
   }
 
-  /** Throws `too_early` until the payment's deadline: by its later date, a recovery knows the transfer of a ruling. */
+  /** Throws `too_early` until what a ruling signs would be belated: a recovery has no other way to tell. */
   checkPayable(payload: Digest): void {
-    const { deadline } = this.#context.store.payments.presented(payload)!.payment.details
-    if (Date.now() <= deadline)
+    const { payment } = this.#context.store.payments.presented(payload)!
+    if (!isBelated({ time: Date.now() }, payment))
       throw new MupibError('too_early', 'a doubted approval is paid only after the deadline of its payment', {
-        hint: `repeat this after ${isoTime(deadline)}`,
+        hint: `repeat this after ${isoTime(payment.details.deadline + signingMsMax)}`,
       })
   }
 

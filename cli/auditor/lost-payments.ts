@@ -11,7 +11,7 @@ import type { PresentedPayment } from '../shared/payment.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
 import { factsOf, staticRefusal } from './check.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
-import type { DoubtedApprovals } from './doubted-approvals.ts'
+import { type DoubtedApprovals, isBelated } from './doubted-approvals.ts'
 import { totalOf } from './exposure.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
@@ -79,9 +79,6 @@ export function paysVendor(
   return bank === own.bank && amount >= wholeShareOf(worth, own.withholdingBp)
 }
 
-/** No payment is queued after its deadline. A later transfer may be for one whose user has got the tokens back. */
-export const isBelated = ({ time }: Transfer, { details }: PresentedPayment): boolean => time > details.deadline
-
 /** Returns whether a lost store has paid for a payment that this one has given up, and has not booked. */
 export function isUnbooked({ home, store, money }: Context, { payload, signer, amount }: Transfer): boolean {
   if (store.payments.authorization(payload)?.statement.reason !== storeLost || money.settlement(payload)) return false
@@ -123,7 +120,8 @@ export class LostPayments {
     }
     if (known && known.statement.reason !== storeLost) return undefined
     const approval = ownStatement(this.#context.home, 'authorization', shown?.authorization, digest)
-    if (approval?.statement.answer === 'approved') return { approval, isOpen: !known && this.#isUsable(payment) }
+    if (approval?.statement.answer === 'approved')
+      return { approval, isOpen: !known && !isBelated(approval.statement, payment) && this.#isUsable(payment) }
     if (!known && payment.time > this.#context.store.recoveredAt()) return undefined
     const isDoubted = this.#showsRetiredApproval(digest, payment, shown?.authorization)
     return !known || isDoubted ? { approval: undefined, isOpen: false, isDoubted } : undefined

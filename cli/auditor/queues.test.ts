@@ -162,7 +162,7 @@ it('and it is not queued if it was paid for after its deadline, when its tokens 
   const { payment, digest: payload } = await world.buy(first, user, user.tokens.slice(6, 11))
   const { network, fingerprint: signer, key, certificate } = first.home
   const order = { network, signer, payload, bank: 'bank', payee: world.vendor.key.publicKey, amount: 4n }
-  const belated = signStatement({ kind: 'transfer', ...order, time: payment.details.deadline + 1 }, key)
+  const belated = signStatement({ kind: 'transfer', ...order, time: payment.details.deadline + 10_000 }, key)
   await world.bank.transfer([belated], certificate)
   expect((await recoverWith(store)).queues.state(user.key)).toMatchObject({ queue: [], held: [] })
 })

@@ -113,7 +113,7 @@ it('a vendor hears that its approval is doubted after the auditor has lost key a
   const [doubted] = await auditor.frozen.list()
   // past the payment's deadline
   const { now } = Date
-  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 10_000)
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 20_000)
   onTestFinished(() => clock.mockRestore())
   await auditor.frozen.rule(doubted!.payment, 'pay')
   expect([world.bank.account(toHex(till.home.key.publicKey)).balance, await faults(auditor)]).toEqual([8n, []])

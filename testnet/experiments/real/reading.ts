@@ -1,6 +1,7 @@
 // The end of a run: what is open is finished, everybody catches up, and then everything is read: first from the running nodes, then from their files.
 
 import * as fs from 'node:fs'
+import { signingMsMax } from '../../../cli/auditor/doubted-approvals.ts'
 import type { FrozenTransfer } from '../../../cli/auditor/frozen-transfers.ts'
 import { openBankHome } from '../../../cli/bank/home.ts'
 import { getJson } from '../../../cli/shared/exchange.ts'
@@ -108,7 +109,7 @@ async function payDoubted(run: RealRun, signal: AbortSignal): Promise<string[]> 
     const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
     const doubted = listed.filter(({ isBooked, vendor }) => !isBooked && vendor !== Accomplice.vendor)
     // they cannot be paid sooner
-    if (doubted.length > 0) await pause(load.deadline, signal)
+    if (doubted.length > 0) await pause(load.deadline + signingMsMax, signal)
     for (const { payment } of doubted) {
       await auditor('POST', `/frozen/${payment}/pay`, {})
       run.recorder.see({ type: 'doubted', payment })
