@@ -10,7 +10,7 @@ import { type BenchNetwork, openBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
-import { fullLoad } from './throughput.ts'
+import { fullLoad, perMillion } from './throughput.ts'
 
 const published = [100_000, 1_000_000, 10_000_000]
 const { blocksInFlight } = fullLoad
@@ -83,7 +83,7 @@ async function rateRows(
       operation: `tokens finalized, ${tokens} tokens published`,
       value: rounded(percentile(rates[at]!, 0.5)!),
       unit: 'tokens/s',
-      cpuSecondsPerMillionTokens: rounded((cpuSeconds / ((to - from) * tokensPerTurn)) * 1e6, 2),
+      cpuSecondsPerMillionTokens: perMillion({ tokens: (to - from) * tokensPerTurn }, cpuSeconds),
       detail: `and ${to * tokensPerTurn} for the load`,
     }
     const ratio = {

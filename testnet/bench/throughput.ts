@@ -54,7 +54,7 @@ export async function measureThroughput(
 }
 
 /** CPU seconds per million tokens. */
-export const perMillion = ({ tokens }: Throughput, cpuSeconds: number): number =>
+export const perMillion = ({ tokens }: Pick<Throughput, 'tokens'>, cpuSeconds: number): number =>
   rounded((cpuSeconds / tokens) * 1e6, 2)
 
 /** Rows: tokens finalized per second, with the CPU time of all and of each process, and latencies under this load. */
