@@ -2,7 +2,7 @@
 // over before most of its timeouts.
 import { Random } from '../../consensus/random.ts'
 import type { Action, Fault, Manifest } from '../experiments/manifest.ts'
-import { isSlowRun } from './twists.ts'
+import { isSlowRun, once } from './twists.ts'
 
 /** From this seed on, schedules have these faults. */
 export const clientLinksFrom = 4_000_000
@@ -49,13 +49,7 @@ export function withClientLinks(seed: number, manifest: Manifest): Manifest {
     return { ...manifest, ...waiting, phases: longer, faults: links }
   }
   const more: Fault[] = [
-    {
-      at: random.below(mixedMs / 2),
-      lasts: undefined,
-      every: undefined,
-      action: 'isolate',
-      nodes: [random.pick(validators)],
-    },
+    { ...once, at: random.below(mixedMs / 2), action: 'isolate', nodes: [random.pick(validators)] },
     { at: random.below(mixedMs), lasts: 60, every: undefined, action: 'kill', nodes: [random.pick(clients)] },
   ]
   return { ...manifest, phases: longer, faults: [...faults, ...links, ...more] }
