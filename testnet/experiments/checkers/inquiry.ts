@@ -102,3 +102,7 @@ export function revokedIn({ history }: Pick<Run, 'history'>): string[] {
 /** Returns the records that a thief has signed with a member's key. */
 export const stolenIn = ({ history }: Pick<Run, 'history'>): ReadonlySet<string> =>
   new Set(history.flatMap(event => (event.type === 'stolen' ? [event.record] : [])))
+
+/** Returns the payments whose doubted approvals an operator has paid. */
+export const doubtedIn = ({ history }: Pick<Run, 'history'>): ReadonlySet<string> =>
+  new Set(history.flatMap(event => (event.type === 'doubted' ? [event.payment] : [])))

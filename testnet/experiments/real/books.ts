@@ -91,12 +91,12 @@ async function filledOrders(
 async function abandonedTokens(
   { auditors }: Market,
   users: readonly WalletShopper[],
-  doubted: readonly string[],
+  doubted: ReadonlySet<string>,
 ): Promise<string[]> {
   const abandonedBy = async (user: WalletShopper): Promise<string[]> =>
     (await user.payments())
       .filter(({ state }) => eventOf(state) === 'spend')
-      .filter(({ digest, payment }) => !auditors.has(payment.auditor) || doubted.includes(digest))
+      .filter(({ digest, payment }) => !auditors.has(payment.auditor) || doubted.has(digest))
       .flatMap(({ payment }) => payment.tokens.map(token => serialOf(user.wallet.home, token)))
   return (await Promise.all(users.map(abandonedBy))).flat()
 }
@@ -146,7 +146,7 @@ export async function readBooks(
   network: Market,
   { shoppers, honest }: Pick<PurchaseLoad, 'shoppers' | 'honest'>,
   revoked: ReadonlySet<string>,
-  doubted: readonly string[],
+  doubted: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<BooksSeen> {
   const issued = (await Promise.all([...network.banks].map(issuedBy))).flat()

@@ -15,7 +15,7 @@ import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
-import { stolenIn } from '../checkers/inquiry.ts'
+import { doubtedIn, stolenIn } from '../checkers/inquiry.ts'
 import type { EngineOptions } from '../engine.ts'
 import type { HistoryEvent } from '../history.ts'
 import { changesCertificate, isLossOf } from '../manifest.ts'
@@ -100,10 +100,9 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
   }
 }
 
-/** Has operators pay the approvals that their auditors doubt, if they have reason to. Returns the payments. */
-async function payDoubted(run: RealRun, signal: AbortSignal): Promise<string[]> {
+/** Has operators pay the approvals that their auditors doubt, if they have reason to. */
+async function payDoubted(run: RealRun, signal: AbortSignal): Promise<void> {
   const { faults, load } = run.manifest
-  const paid: string[] = []
   for (const [name, auditor] of marketOf(run).auditors) {
     if (!changesCertificate(faults, name) || !faults.some(fault => isLossOf(name, fault))) continue
     const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
@@ -113,18 +112,15 @@ async function payDoubted(run: RealRun, signal: AbortSignal): Promise<string[]> 
     for (const { payment } of doubted) {
       await auditor('POST', `/frozen/${payment}/pay`, {})
       run.recorder.see({ type: 'doubted', payment })
-      paid.push(payment)
     }
   }
-  return paid
 }
 
 /** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
 async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen> {
   const { context, purchases } = run
-  const doubted: string[] = []
   for (let attempt = 1; ; attempt++) {
-    const all = await readBooks(marketOf(run), purchases, run.field.revoked, doubted, signal)
+    const all = await readBooks(marketOf(run), purchases, run.field.revoked, doubtedIn(run.recorder), signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...context.lost].some(till => name.startsWith(`${till} has delivered`))
@@ -132,7 +128,7 @@ async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen
     const isAgreed = books.accounts.every(({ left, right, fault }) => left === right && fault === undefined)
     if (isAgreed || attempt === bookReadsMax) return books
     await pause(bookPauseMs, signal)
-    doubted.push(...(await payDoubted(run, signal)))
+    await payDoubted(run, signal)
   }
 }
 

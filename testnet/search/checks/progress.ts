@@ -7,6 +7,7 @@ import { recoveryOf, verdictBoundMs } from '../../experiments/checkers/healing.t
 import {
   brief,
   counted,
+  doubtedIn,
   eventsOf,
   firstFinals,
   honestFinals,
@@ -37,7 +38,7 @@ const allFinished: Checker = run => {
   const isRemoved = [...eventsOf(run, 'fault')].some(({ action }) => action === 'remove')
   // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
   let isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
-  const doubted = new Set([...eventsOf(run, 'doubted')].map(({ payment }) => payment))
+  const doubted = doubtedIn(run)
   let pledged = 0
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
     const mayBeLost = at - latencyMs <= healedAt
