@@ -69,11 +69,23 @@ describe('opening', () => {
       await database.close()
     }))
 
+  test('an earlier format is read, and kept until the first write', () =>
+    withTempFolder(async folder => {
+      await makeStore(folder, 1)
+      const key = metaKey('format')
+      await tamper(folder, level => level.put(key, toStored(key, Uint8Array.of(1))))
+      const database = await open(folder)
+      expect(database.get(key)).toEqual(Uint8Array.of(1))
+      await database.write([{ type: 'delete', key: blockKey(1) }], { sync: true })
+      expect(database.get(key)).toEqual(Uint8Array.of(3))
+      await database.close()
+    }))
+
   test('a newer format is refused', () =>
     withTempFolder(async folder => {
       await makeStore(folder, 1)
       const key = metaKey('format')
-      await tamper(folder, level => level.put(key, toStored(key, Uint8Array.of(3))))
+      await tamper(folder, level => level.put(key, toStored(key, Uint8Array.of(4))))
       await expect(open(folder)).rejects.toThrow(withCode('store_newer'))
     }))
 

@@ -28,8 +28,11 @@ import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-
 import { storeLimits } from './limits.ts'
 import { pointerBytes, ValueLog } from './value-log.ts'
 
-/** The formats that this program knows. A store moves on to the second when it starts a value log. */
-const formats = { plain: 1, withValueLog: 2 } as const
+/**
+ * The format that this program writes; it also reads the earlier ones. The second brought the value log, the third
+ * rows that leave out what follows from others.
+ */
+const newestFormat = 3
 
 const formatKey = metaKey('format')
 const genesisKey = metaKey('genesis')
@@ -248,6 +251,8 @@ class LevelStore implements LevelDatabase {
   readonly #values: ValueLog
   readonly #onClose: () => void
   #batchNumber = 0
+  /** The first batch names the format, so a store that is only read stays usable for the version that wrote it. */
+  #isLabelled = false
   #waiting: PendingWrite[] = []
   #writing: Promise<void> | undefined
   #failure: MupibError | undefined
@@ -272,17 +277,13 @@ class LevelStore implements LevelDatabase {
       for await (const [key] of this.iterate({ ...wholeRange, limit: 1 })) {
         throw new CorruptionError(`store is damaged: it has no format, but holds key ${toHex(key)}`)
       }
-      const ops: WriteOp[] = [
-        { type: 'put', key: formatKey, value: Uint8Array.of(formats.plain) },
-        { type: 'put', key: genesisKey, value: genesisHash },
-      ]
-      return this.write(ops, { sync: true })
+      return this.write([{ type: 'put', key: genesisKey, value: genesisHash }], { sync: true })
     }
     // One byte in this and every later format, so that each version can read it in any other's store.
-    if (!Object.values<number>(formats).includes(format[0]!) || format.length !== 1) {
+    if (format.length !== 1 || format[0]! > newestFormat) {
       throw new MupibError(
         'store_newer',
-        `store ${this.location} has format ${format[0]}, this program knows up to ${formats.withValueLog}`,
+        `store ${this.location} has format ${format[0]}, this program knows up to ${newestFormat}`,
         {
           hint: 'Use the version of mupib that wrote it, or a newer one.',
           format: format[0],
@@ -422,13 +423,12 @@ class LevelStore implements LevelDatabase {
       else batch.del(op.key)
     }
     for (const { ops } of joined) ops.forEach(add)
-    if (pointers) {
-      add({ type: 'put', key: formatKey, value: Uint8Array.of(formats.withValueLog) })
-      add({ type: 'put', key: valueLogKey, value: new Writer(8).u64(this.#values.length).finish() })
-    }
+    if (!this.#isLabelled) add({ type: 'put', key: formatKey, value: Uint8Array.of(newestFormat) })
+    if (pointers) add({ type: 'put', key: valueLogKey, value: new Writer(8).u64(this.#values.length).finish() })
     // Last, so that every record of the log ends in a batch number and a checksum.
     add(batchMarker(number))
     await batch.write({ sync: joined.some(write => write.sync) })
     this.#batchNumber = number
+    this.#isLabelled = true
   }
 }

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { rowsOf } from '../testing/storage/database-suite.ts'
 import { withTempFolder } from '../testing/storage/temp-folder.ts'
 import type { Put, WriteOp } from './database.ts'
-import { blockKey, metaKey, prefixes, rangeOf } from './keys.ts'
+import { blockKey, prefixes, rangeOf } from './keys.ts'
 import { checkStore, copyStore, openLevelDatabase } from './level-database.ts'
 import { storeLimits } from './limits.ts'
 import { ValueLog, valueLogName } from './value-log.ts'
@@ -48,8 +48,6 @@ test('logged values are written once, and read, replaced, deleted and copied lik
     expect(await written(store, likePointer, { type: 'delete', key: blockKey(3) })).toEqual(valuesOf(kept, likePointer))
     const database = await openLevelDatabase(store, { genesisHash })
     expect(Math.round((await database.approximateSize()) / chunkBytes)).toBe(3)
-    // earlier versions refuse it instead of finding it damaged
-    expect(database.get(metaKey('format'))).toEqual(Uint8Array.of(2))
     await database.close()
     await copyStore(store, copy, genesisHash)
     const more = lasting(4)
