@@ -12,6 +12,7 @@ import {
 } from '../../proto/wire/client-messages.ts'
 import { codeOf, isDamage, isSendersFault } from '../faults.ts'
 import { signingRoles } from '../ledger/admission.ts'
+import type { Answer } from '../ledger/leaves.ts'
 import { headOf, sequenceOfSigner } from '../ledger/queries.ts'
 import type { Admission } from '../mempool/admission.ts'
 import type { FairQueue } from '../mempool/fair-queue.ts'
@@ -66,6 +67,8 @@ export class Clients {
   readonly #clients = new Set<Client>()
   readonly #waiting = new Map<Digest, Set<Client>>()
   readonly #shares = new TimeShares(networkLimits.clientTimeShare, networkLimits.clientBurstMs)
+  /** The answers of the last commit, so that followers who keep up cost no reading. */
+  #newest = new Map<Digest, Answer>()
 
   constructor(ports: ClientsPorts) {
     this.#ports = ports
@@ -239,6 +242,7 @@ export class Clients {
   /** Records are final and on disk: sends them to whoever waits for them, then to whoever follows the ledger. */
   recordsFinal(records: readonly FinalRecord[]): void {
     this.answer(records)
+    this.#newest = new Map(records.map(({ digest, answer }) => [digest, answer]))
     for (const client of this.#clients) for (const id of client.follows.keys()) void this.#followOn(client, id)
   }
 
@@ -300,11 +304,12 @@ export class Clients {
     const stored = chain.mustHave(height)
     let block: BlockAnswers | undefined
     for (const [place, digest] of stored.block.records.entries()) {
-      const kept = chain.answer(digest)
+      const newest = this.#newest.get(digest)
+      const kept = newest ?? chain.decision(digest)
       if (!kept) throw new MupibError('store_corrupt', `the answer to record ${digest} is missing`)
       if (!follow.kinds.has(decodeRecordVerdict(kept.leaf).kind)) continue
       block ??= new BlockAnswers(chain, stored)
-      this.#send(client, id, { type: 'answer', answer: block.at(place, kept) })
+      this.#send(client, id, { type: 'answer', answer: block.at(place, newest ?? chain.answer(digest)!) })
       yield
     }
   }

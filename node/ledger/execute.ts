@@ -20,7 +20,6 @@ import {
   channelChecks,
   countedBytes,
   type LedgerRecord,
-  packedPayments,
   type Return,
   recordKinds,
   type SignedRecord,
@@ -31,7 +30,7 @@ import { type Refusal, reasons, type TrustStep, type Verdict } from '../../proto
 import { examine, type NumberReuse } from './admission.ts'
 import { type BudgetLimits, chargeBudgets, overBudget } from './budget.ts'
 import { applyClose, applyOpen } from './channels.ts'
-import { type Presented, verdictOf } from './judgement.ts'
+import { type Presented, tokensIn, verdictOf } from './judgement.ts'
 import { writeTransactionLeaves } from './leaf-writer.ts'
 import { type Answer, answerOf, channelAnswer, refusalAnswer, verdictRoot } from './leaves.ts'
 import { applyMembership, applyRevocation, type Moment, type Signer } from './members.ts'
@@ -163,15 +162,11 @@ export function presentedIn(
   const { record, digest } = signed
   return {
     record: digest,
-    network: record.network,
-    member,
     user: record.user,
-    groups: record.groups,
-    payments: packedPayments(signed),
-    pending: record.kind === 'tokenBlock' && record.pending,
     isReturn: record.kind === 'return',
     decision,
     memo,
+    ...tokensIn(signed, member),
   }
 }
 

@@ -3,6 +3,7 @@ import { bytesOfHex, copyWords, putLatin1, toHex, wordsOf } from '../../proto/by
 import { type Digest, domainPrefix, sha256Latin1 } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { PackedPayments } from '../../proto/packed-payments.ts'
+import { packedPayments, type Return, type SignedRecord, type TokenBlock } from '../../proto/records.ts'
 import { groupDigest, type TokenGroup, TokenHasher } from '../../proto/token.ts'
 import { type FirstUse, type Reason, reasons, type Use, type Verdict } from '../../proto/verdict.ts'
 import type { OpenPublication } from './publications.ts'
@@ -28,6 +29,16 @@ export interface Presented {
    * place of a first use.
    */
   readonly memo: RecordChecks
+}
+
+/** The part of it that depends on no state. */
+export type PresentedTokens = Pick<Presented, 'network' | 'member' | 'groups' | 'payments' | 'pending'>
+
+/** Returns the tokens in a record of the member with this name. */
+export function tokensIn(signed: SignedRecord<Return | TokenBlock>, member: string): PresentedTokens {
+  const { record } = signed
+  const pending = record.kind === 'tokenBlock' && record.pending
+  return { network: record.network, member, groups: record.groups, payments: packedPayments(signed), pending }
 }
 
 /** What the state knows about a group of tokens. */
@@ -166,7 +177,7 @@ const payload = new Uint8Array(payloadHeadBytes + limits.blockTokens * 32 + 4 + 
 const payloadWords = wordsOf(payload)
 payload.set(payloadPrefix)
 
-export function hashPayments({ network, groups: presented, payments, member }: Presented): PaymentHashes {
+export function hashPayments({ network, groups: presented, payments, member }: PresentedTokens): PaymentHashes {
   const networkBytes = bytesOfHex(network)
   const groups = presented.map(group => groupDigest(networkBytes, group))
   const signedBytes = payments.count * decidedPaymentBytes

@@ -6,7 +6,7 @@ import { limits } from '../../proto/limits.ts'
 import { merkleRootOfLatin1 } from '../../proto/merkle.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import type { FirstUse, Reason, Verdict } from '../../proto/verdict.ts'
-import { type Judgement, type Presented, reasonCodes, verdictOf } from './judgement.ts'
+import { hashPayments, Judgement, type PresentedTokens, reasonCodes, useCodes, verdictOf } from './judgement.ts'
 import { decidedPaymentBytes } from './rows.ts'
 
 // RFC 9162 puts 0x00 before a leaf's content; the leaf's domain follows.
@@ -42,9 +42,19 @@ function putFirstUse({ record, transaction, payload }: FirstUse, at: number): nu
 export interface TransactionLeaves {
   readonly encoded: readonly Uint8Array[]
   readonly root: Digest
+  /** The name of the record's signer if all tokens were valid. `writeValidLeaves` then needs no state. */
+  readonly allValidFor?: string | undefined
 }
 
-export function writeTransactionLeaves(presented: Presented, judgement: Judgement): TransactionLeaves {
+/** Writes the leaves of a record whose tokens were all valid. */
+export function writeValidLeaves(presented: PresentedTokens): TransactionLeaves {
+  const judgement = new Judgement(presented.payments, hashPayments(presented), false)
+  judgement.reason.fill(reasonCodes.valid)
+  judgement.use.fill(useCodes.consumed)
+  return writeTransactionLeaves(presented, judgement)
+}
+
+export function writeTransactionLeaves(presented: PresentedTokens, judgement: Judgement): TransactionLeaves {
   const { payments, pending } = presented
   const signed = wordsOf(judgement.hashes.signed)
   const starts = [0]
@@ -61,10 +71,16 @@ export function writeTransactionLeaves(presented: Presented, judgement: Judgemen
   })
   const all = buffer.slice(0, starts.at(-1))
   const encoded = hashes.map((_, at) => all.subarray(starts[at]! + leafPrefix.length, starts[at + 1]))
-  return { encoded, root: merkleRootOfLatin1(hashes) }
+  const allValid = judgement.reason.every(reason => reason === reasonCodes.valid)
+  return { encoded, root: merkleRootOfLatin1(hashes), allValidFor: allValid ? presented.member : undefined }
 }
 
-function putTokens({ groups, payments }: Presented, judgement: Judgement, transaction: number, from: number): number {
+function putTokens(
+  { groups, payments }: PresentedTokens,
+  judgement: Judgement,
+  transaction: number,
+  from: number,
+): number {
   const { start, count } = judgement.payments[transaction]!
   let at = from
   let before: TokenGroup | undefined

@@ -14,7 +14,7 @@ import {
 import type { TransactionLeaves } from './leaf-writer.ts'
 
 /** The certified answer to one record: its encoded leaf and those of its payments. */
-export interface Answer {
+export interface Answer extends Pick<TransactionLeaves, 'allValidFor'> {
   readonly record: Digest
   readonly leaf: Uint8Array
   readonly transactions: readonly Uint8Array[]
@@ -37,11 +37,11 @@ export function answerOf(
   record: Digest,
   refusal: Refusal | undefined,
   user: TrustStep | undefined,
-  { encoded, root }: TransactionLeaves = { encoded: [], root: zeroDigest },
+  { encoded, root, allValidFor }: TransactionLeaves = { encoded: [], root: zeroDigest },
 ): Answer {
   const counted = { transactions: encoded.length, transactionsRoot: root }
   const verdict = { record, kind, signer, number, refusal, user, channel: undefined, ...counted }
-  return { record, leaf: encodeRecordVerdict(verdict), transactions: encoded }
+  return { record, leaf: encodeRecordVerdict(verdict), transactions: encoded, allValidFor }
 }
 
 /** Returns the root over the leaves of a block's records, on which validators vote together with the state. */

@@ -37,7 +37,7 @@ function showUse(executor: Executor, chain: ChainStore, use: SignedUse): Record<
     by: nameOfSigner(executor.state, signer) ?? signer,
     user: 'user' in record ? toHex(record.user) : undefined,
     number,
-    height: chain.answer(use.record)?.height,
+    height: chain.decision(use.record)?.height,
     transaction: use.transaction,
     payload: use.payload,
   }
@@ -86,7 +86,7 @@ function showRecord(executor: Executor, chain: ChainStore, digest: string): Reco
     ...verdict,
     ...(user && { user: { ...user, key: toHex(user.key) } }),
     ...(channel && { channel: { ...channel, paid: String(channel.paid), returned: String(channel.returned) } }),
-    height: chain.answer(digest)?.height,
+    height: chain.decision(digest)?.height,
     payments: answer.transactionLeaves.map(leaf => {
       const { signature, ...payment } = decodeTransactionVerdict(leaf)
       return { ...payment, signature: toHex(signature) }
@@ -119,7 +119,7 @@ function showProvedBlock(chain: ChainStore, height: number): ShownBlock {
     ...showBlock(stored),
     header: toHex(encodeHeader(stored.block.header)),
     historyRoot: stored.historyRoot,
-    recordLeaves: stored.block.records.map(digest => toHex(chain.answer(digest)!.leaf)),
+    recordLeaves: stored.block.records.map(digest => toHex(chain.decision(digest)!.leaf)),
     finality: toHex(encodeFinality(chain.finality(stored))),
   }
 }

@@ -1,11 +1,16 @@
-// The final chain on disk: blocks with their proofs, their records, and the certified answer to each record.
+// The final chain on disk: blocks with their proofs, their records, and the certified answer to each record. What
+// follows from other rows is left out, and put back when it is read (docs/decisions/stored-once.md).
 import { concatBytes, Reader, Writer } from '../../proto/bytes.ts'
 import { type Block, decodeBlock, encodeBlock } from '../../proto/chain.ts'
 import { decodeFinality, encodeFinality, type Finality } from '../../proto/finality.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type History, historyPath, restoreHistory } from '../../proto/history.ts'
 import { limits } from '../../proto/limits.ts'
+import { decodeHashedRecord, hasPayments } from '../../proto/records.ts'
+import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { ofStore } from '../faults.ts'
+import { tokensIn } from '../ledger/judgement.ts'
+import { writeValidLeaves } from '../ledger/leaf-writer.ts'
 import type { Answer } from '../ledger/leaves.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { CorruptionError } from '../storage/errors.ts'
@@ -78,7 +83,9 @@ function decodeStored(bytes: Uint8Array): StoredBlock {
 }
 
 function encodeAnswer(answer: StoredAnswer): Uint8Array {
-  const writer = new Writer(512).u64(answer.height).u32(answer.place).bytes(answer.leaf).u32(answer.transactions.length)
+  const writer = new Writer(512).u64(answer.height).u32(answer.place).bytes(answer.leaf)
+  if (answer.allValidFor) return writer.u32(0).text(answer.allValidFor).finish()
+  writer.u32(answer.transactions.length)
   for (const leaf of answer.transactions) writer.bytes(leaf)
   return writer.finish()
 }
@@ -90,8 +97,9 @@ function decodeAnswer(record: Digest, bytes: Uint8Array): StoredAnswer {
   const leaf = reader.bytes(limits.recordBytes)
   const count = reader.count(limits.blockTransactions)
   const transactions = Array.from({ length: count }, () => reader.bytes(limits.recordBytes))
+  const allValidFor = reader.remaining > 0 ? reader.text(limits.nameBytes) : undefined
   reader.end()
-  return { record, height, place, leaf, transactions }
+  return { record, height, place, leaf, transactions, allValidFor }
 }
 
 /**
@@ -178,7 +186,27 @@ export class ChainStore {
     return bytes && new Reader(bytes).u64()
   }
 
+  /** Returns the whole answer, for which the record's tokens may have to be hashed. Throws `store_corrupt`. */
   answer(record: Digest): StoredAnswer | undefined {
+    const stored = this.#storedAnswer(record)
+    const member = stored?.allValidFor
+    if (!member) return stored
+    return ofStore(`the answer to record ${record}`, () => {
+      const bytes = this.recordBytes(record)
+      const signed = bytes && decodeHashedRecord(bytes, record)
+      const leaves = signed && hasPayments(signed) ? writeValidLeaves(tokensIn(signed, member)) : undefined
+      if (leaves?.root !== decodeRecordVerdict(stored.leaf).transactionsRoot)
+        throw new CorruptionError(`the store is damaged: record ${record} does not match its answer`)
+      return { ...stored, transactions: leaves.encoded }
+    })
+  }
+
+  /** Returns the answer without the leaves of its payments, which is cheaper. */
+  decision(record: Digest): Pick<StoredAnswer, 'height' | 'place' | 'leaf'> | undefined {
+    return this.#storedAnswer(record)
+  }
+
+  #storedAnswer(record: Digest): StoredAnswer | undefined {
     const bytes = this.#database.get(answerKey(record))
     return bytes && ofStore(`the answer to record ${record}`, () => decodeAnswer(record, bytes))
   }

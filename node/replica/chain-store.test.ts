@@ -1,0 +1,61 @@
+import { expect, it } from 'vitest'
+import { createBlock } from '../../proto/chain.ts'
+import { zeroDigest } from '../../proto/hash.ts'
+import type { SignedRecord } from '../../proto/records.ts'
+import { CorruptionError } from '../storage/errors.ts'
+import { answerKey, recordKey } from '../storage/keys.ts'
+import { createMemoryDatabase } from '../storage/memory-database.ts'
+import { alter, network, spend, World } from '../testing/ledger-state.ts'
+import { ChainStore, finalBlockOperations, heldRecordOperations } from './chain-store.ts'
+
+function withTokens() {
+  const world = new World()
+  const published = [world.publication(50, 'alice'), world.publication(50, 'alice')]
+  world.run(...published.map(({ signed }) => signed))
+  return { world, tokens: published.flatMap(({ tokens }) => tokens) }
+}
+
+/** Decides a record, stores it, and checks that its answer is read as it was given. */
+async function stored(world: World, signed: SignedRecord) {
+  const { answers, verdictRoot, stateRoot } = world.run(signed)
+  const block = createBlock({ network, height: 1, view: 1, time: 1, parent: zeroDigest, parentOutcome: zeroDigest }, [])
+  const roots = { outcome: zeroDigest, verdictRoot, stateRoot, historyRoot: zeroDigest }
+  const final = finalBlockOperations({ block, ...roots, leafHashes: [], finality: undefined }, answers, [])
+  const database = createMemoryDatabase()
+  await database.write([...heldRecordOperations(signed.digest, signed.bytes), ...final], { sync: true })
+  const chain = new ChainStore(database)
+  expect(chain.answer(signed.digest)).toEqual({ height: 1, place: 0, ...answers[0] })
+  return { database, chain, answerBytes: database.get(answerKey(signed.digest))!.length }
+}
+
+it.each([true, false])('the answer to valid tokens does not grow with them (pending: %s)', async pending => {
+  const { world, tokens } = withTokens()
+  const one = await stored(world, world.block('alice', [spend('alice', tokens.slice(0, 1))], { pending }))
+  const payments = [spend('alice', tokens.slice(1, 60)), spend('alice', tokens.slice(60))]
+  expect((await stored(world, world.block('alice', payments, { pending }))).answerBytes).toBe(one.answerBytes)
+})
+
+it('keeps the answers to returns, altered and spent tokens, and tokens whose first use was not signed', async () => {
+  const { world, tokens } = withTokens()
+  await stored(world, world.return('alice', tokens.slice(0, 2)))
+  const unsigned = { ...spend('alice', [tokens[5]!]), signature: new Uint8Array(64) }
+  const others = [[tokens[2]!, alter(tokens[3]!)], [tokens[0]!], [tokens[5]!]].map(held =>
+    spend('alice', held, 'other'),
+  )
+  for (const payment of [unsigned, ...others]) await stored(world, world.block('alice', [payment]))
+})
+
+it('gives no answer from a record that is changed or missing', async () => {
+  const { world, tokens } = withTokens()
+  const signed = world.block('alice', [spend('alice', tokens)])
+  const { database, chain } = await stored(world, signed)
+  const key = recordKey(signed.digest)
+  const changed = signed.bytes.with(-100, signed.bytes.at(-100)! ^ 1)
+  for (const operation of [
+    { type: 'put', key, value: changed },
+    { type: 'delete', key },
+  ] as const) {
+    await database.write([operation], { sync: true })
+    expect(() => chain.answer(signed.digest)).toThrow(CorruptionError)
+  }
+})
