@@ -1,7 +1,7 @@
 // Published tokens and their uses, in segments. One row holds the hashes of tokens issued together, another where
 // each was first used. A block reads each segment once and writes each changed one once.
 
-import { wordsOf } from '../../proto/bytes.ts'
+import { concatBytes, wordsOf } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { sha256 } from '../../proto/hash.ts'
@@ -33,6 +33,18 @@ export function applyPublication(draft: StateDraft, record: Publication): void {
     draft.put(segmentKey('hashes', signer, number, segment), column)
     draft.put(segmentKey('uses', signer, number, segment), uses)
   }
+}
+
+/** Returns the hashes of an applied publication, as its record has them. Throws `store_corrupt`. */
+export function publishedHashes(state: StateReader, bank: Digest, number: number): Uint8Array {
+  const count = getRow(state, publicationRow, bank, number)?.count ?? 0
+  const segments = Array.from({ length: Math.ceil(count / segmentTokens) }, (_, segment) =>
+    state.get(segmentKey('hashes', bank, number, segment)),
+  )
+  const hashes = concatBytes(...segments.filter(segment => segment !== undefined))
+  if (count === 0 || hashes.length !== count * 32)
+    throw new MupibError('store_corrupt', `publication ${number} is not whole`)
+  return hashes
 }
 
 /** Returns whether tokens have expired at a block's time. Outages since their publication extend their life (E7). */

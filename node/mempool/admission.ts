@@ -129,7 +129,9 @@ export class Admission {
       throw new MupibError('rate_limited', 'too many records of this client wait to be decided', {
         hint: 'wait for verdicts before submitting more',
       })
-    const isLasting = !isProposedOnly && this.#hasAmpleBudget(signed.record.signer)
+    // a publication is stored again without its hashes once it is final
+    const isLasting =
+      signed.record.kind !== 'publication' && !isProposedOnly && this.#hasAmpleBudget(signed.record.signer)
     this.#ports.write(heldRecordOperations(digest, signed.bytes, isProposedOnly, isLasting))
     if (!isProposedOnly) this.#admit(mempool.get(digest)!.signed)
     this.#ports.push(...executor.recordArrived(signed))

@@ -1,10 +1,14 @@
+import { randomBytes } from 'node:crypto'
 import { expect, it } from 'vitest'
 import { createBlock } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import type { SignedRecord } from '../../proto/records.ts'
+import type { Publication, SignedRecord } from '../../proto/records.ts'
+import { testGenesis } from '../../proto/testing/fixtures.ts'
+import { publicationRow, segmentKey } from '../ledger/rows.ts'
 import { CorruptionError } from '../storage/errors.ts'
-import { answerKey, recordKey } from '../storage/keys.ts'
+import { answerKey, recordKey, stateRowKey } from '../storage/keys.ts'
 import { createMemoryDatabase } from '../storage/memory-database.ts'
+import { TestLedger } from '../testing/ledger.ts'
 import { alter, network, spend, World } from '../testing/ledger-state.ts'
 import { ChainStore, finalBlockOperations, heldRecordOperations } from './chain-store.ts'
 
@@ -57,5 +61,35 @@ it('gives no answer from a record that is changed or missing', async () => {
   ] as const) {
     await database.write([operation], { sync: true })
     expect(() => chain.answer(signed.digest)).toThrow(CorruptionError)
+  }
+})
+
+async function published(tokens: number, changed: Partial<Publication> = {}) {
+  const ledger = await TestLedger.open(await testGenesis())
+  const signed = ledger.publication(tokens, { hashes: new Uint8Array(randomBytes(32 * tokens)), ...changed })
+  await ledger.extend([signed])
+  await ledger.finalize()
+  return { ...(await ledger.restart()).home, signed }
+}
+
+it.each([1, 128, 300])('stores the hashes of %i published tokens once, and returns the signed record', async tokens => {
+  for (const changed of [{}, { sealedOrders: new Uint8Array(0) }, { sealedOrders: Uint8Array.of(7) }]) {
+    const { chain, database, signed } = await published(tokens, changed)
+    expect(database.get(recordKey(signed.digest))!.length).toBeLessThan(256)
+    expect(chain.recordBytes(signed.digest)).toEqual(signed.bytes)
+  }
+})
+
+it('keeps a refused publication whole', async () => {
+  const { database, signed } = await published(300, { expiry: 1 })
+  expect(database.get(recordKey(signed.digest))).toEqual(signed.bytes)
+})
+
+it('returns no publication of which the state has lost a row', async () => {
+  const { chain, database, signed } = await published(300)
+  const { signer } = signed.record
+  for (const key of [segmentKey('hashes', signer, 1, 1), publicationRow.key(signer, 1)]) {
+    await database.write([{ type: 'delete', key: stateRowKey(key) }], { sync: true })
+    expect(() => chain.recordBytes(signed.digest)).toThrow('publication 1 is not whole')
   }
 })

@@ -6,12 +6,19 @@ import { decodeFinality, encodeFinality, type Finality } from '../../proto/final
 import type { Digest } from '../../proto/hash.ts'
 import { type History, historyPath, restoreHistory } from '../../proto/history.ts'
 import { limits } from '../../proto/limits.ts'
-import { decodeHashedRecord, hasPayments } from '../../proto/records.ts'
-import { decodeRecordVerdict } from '../../proto/verdict.ts'
+import {
+  decodeHashedRecord,
+  hasPayments,
+  type Publication,
+  recordContent,
+  type SignedRecord,
+} from '../../proto/records.ts'
+import { decodeRecordVerdict, type RecordVerdict } from '../../proto/verdict.ts'
 import { ofStore } from '../faults.ts'
 import { tokensIn } from '../ledger/judgement.ts'
 import { writeValidLeaves } from '../ledger/leaf-writer.ts'
 import type { Answer } from '../ledger/leaves.ts'
+import { publishedHashes } from '../ledger/publications.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { CorruptionError } from '../storage/errors.ts'
 import {
@@ -25,6 +32,7 @@ import {
   prefixes,
   rangeOf,
   recordKey,
+  stateRowKey,
 } from '../storage/keys.ts'
 
 /** A final block as stored. */
@@ -54,6 +62,8 @@ export interface PendingRecord {
 }
 
 const tipKey = metaKey('tip')
+/** Stands before an abridged publication. No kind of record has this number. */
+const abridgedMark = 0xff
 
 function encodeStored(stored: StoredBlock): Uint8Array {
   const writer = new Writer(1024)
@@ -146,6 +156,16 @@ export function heldRecordOperations(
   ]
 }
 
+/** Returns whether a final record is stored by `abridgingOperation`: the state then holds its hashes. */
+export const isAbridged = ({ kind, refusal }: RecordVerdict): boolean => kind === 'publication' && !refusal
+
+/** Returns the operation that stores a publication with only its first hash, so that it can still be decoded. */
+export function abridgingOperation({ digest, record, signature }: SignedRecord<Publication>): WriteOp {
+  const content = recordContent({ ...record, hashes: record.hashes.subarray(0, 32) })
+  const value = concatBytes(Uint8Array.of(abridgedMark), content, signature)
+  return { type: 'put', key: recordKey(digest), value, isLasting: true }
+}
+
 /** Returns operations that delete a pending record that did not become final. */
 export function forgottenRecordOperations(digest: Digest): WriteOp[] {
   return [
@@ -216,8 +236,16 @@ export class ChainStore {
     return this.#database.has(answerKey(record))
   }
 
+  /** Returns a pending or final record as it was signed. Throws `store_corrupt`. */
   recordBytes(digest: Digest): Uint8Array | undefined {
-    return this.#database.get(recordKey(digest))
+    const bytes = this.#database.get(recordKey(digest))
+    if (bytes?.[0] !== abridgedMark) return bytes
+    return ofStore(`record ${digest}`, () => {
+      const { record, signature } = decodeHashedRecord(bytes.subarray(1), digest)
+      const state = { get: (key: Uint8Array) => this.#database.get(stateRowKey(key)) }
+      const hashes = publishedHashes(state, record.signer, record.number)
+      return concatBytes(recordContent({ ...(record as Publication), hashes }), signature)
+    })
   }
 
   /** Returns the records that were pending when the store was last written. */

@@ -9,7 +9,7 @@ import type { Finality } from '../../proto/finality.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { appendToHistory, type History, historyLeaf, historyRoot } from '../../proto/history.ts'
-import { countedBytes, decodeRecord, type SignedRecord } from '../../proto/records.ts'
+import { countedBytes, decodeRecord, type Publication, type SignedRecord } from '../../proto/records.ts'
 import { decodeRecordVerdict, type RecordVerdict, recordLeafHash, type Verdict } from '../../proto/verdict.ts'
 import { ofStore } from '../faults.ts'
 import type { NumberReuse } from '../ledger/admission.ts'
@@ -22,12 +22,19 @@ import type { Mempool, RecordSequence } from '../mempool/mempool.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { createStateTree, emptyStateRoot, type StateTree, type StateView } from '../storage/state-tree.ts'
 import { Branch, ledgerDraft } from './branch.ts'
-import { type ChainStore, finalBlockOperations, type StoredBlock } from './chain-store.ts'
+import {
+  abridgingOperation,
+  type ChainStore,
+  finalBlockOperations,
+  isAbridged,
+  type StoredBlock,
+} from './chain-store.ts'
 
 /** A block that was executed and is not final. */
 interface ExecutedBlock {
   readonly block: Block
   readonly outcome: Digest
+  readonly records: readonly SignedRecord[]
   readonly result: Executed
   readonly view: StateView
   /** Total length of its records. */
@@ -258,7 +265,7 @@ export class Executor {
     const history = this.#historyAfter(header.parent)
     const outcome = outcomeOf(result.verdictRoot, result.stateRoot, toHex(historyRoot(history)))
     const bytes = records.reduce((sum, record) => sum + countedBytes(record), 0)
-    this.#executed.set(digest, { block, outcome, result, view: draft.seal(), history, bytes })
+    this.#executed.set(digest, { block, outcome, records, result, view: draft.seal(), history, bytes })
     return { type: 'executed', digest, outcome }
   }
 
@@ -285,7 +292,10 @@ export class Executor {
       const stored = storedBlock(executed, i === blocks.length - 1 ? finality : undefined)
       operations.push(...finalBlockOperations(stored, executed.result.answers, executed.history.completed))
       executed.result.answers.forEach((answer, place) => {
-        records.push({ digest: answer.record, verdict: decodeRecordVerdict(answer.leaf), answer, stored, place })
+        const verdict = decodeRecordVerdict(answer.leaf)
+        records.push({ digest: answer.record, verdict, answer, stored, place })
+        if (isAbridged(verdict))
+          operations.push(abridgingOperation(executed.records[place] as SignedRecord<Publication>))
       })
       evidence.push(...executed.result.evidence)
       for (const verdict of Object.keys(verdicts) as Verdict[]) verdicts[verdict] += executed.result.verdicts[verdict]
@@ -337,8 +347,8 @@ export class Executor {
   }
 
   /**
-   * Executes the next final block as received from another node, with its records. Throws `bad_proof` if it does not
-   * follow the previous block, `outcome_differs` if this node's outcome is not the certified one.
+   * Executes the next final block as received from another node, with its verified records. Throws `bad_proof` if it
+   * does not follow the previous block, `outcome_differs` if this node's outcome is not the certified one.
    */
   follow(block: Block, records: readonly SignedRecord[], certified: Digest): FinalBlock {
     if (!this.#executed.has(block.digest)) {

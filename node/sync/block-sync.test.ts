@@ -165,6 +165,17 @@ describe('catching up', () => {
     expect(follow).toHaveBeenCalledTimes(1)
   })
 
+  it('keeps the signature that it has verified of a record that comes again with a false one', async () => {
+    const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+    const signed = ahead.publication(2)
+    await ahead.extend([signed])
+    await ahead.finalize()
+    await behind.hold([signed])
+    const forged = Uint8Array.from(signed.bytes).fill(0, -8)
+    await catchUp(behind, ahead, [async request => withRecords((await ahead.answer(request)) as Range, [forged])])
+    expect(behind.home.chain.recordBytes(signed.digest)).toEqual(signed.bytes)
+  })
+
   describe('in many runs', () => {
     const height = 8
     let ahead: TestLedger

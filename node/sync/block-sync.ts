@@ -12,6 +12,7 @@ import type { FetchResponse } from '../../proto/wire/validator-messages.ts'
 import { createSignatureCheck } from '../checked-signatures.ts'
 import { codeOf, isSendersFault } from '../faults.ts'
 import { checkForm } from '../ledger/form.ts'
+import { isAbridged } from '../replica/chain-store.ts'
 import type { Commit, Executor } from '../replica/executor.ts'
 import type { SignatureVerifier } from '../replica/signatures.ts'
 import type { WriteOp } from '../storage/database.ts'
@@ -180,23 +181,28 @@ export class BlockSync {
     // The parent must be final, not just known; otherwise a run could omit a notarized block and still be executed.
     if (fresh[0]!.block.header.parent !== tip.digest)
       throw new MupibError('bad_proof', 'a run that does not start after the tip')
-    const operations: WriteOp[] = []
+    const unstored = new Map<Digest, Uint8Array>()
     const final: FinalBlock[] = []
     for (const [i, { block, records }] of fresh.entries()) {
       const certified = fresh[i + 1]?.block.header.parentOutcome ?? outcome
-      for (const signed of records) {
-        const held = executor.held(signed.digest)
-        if (!held) this.#checkRecord(signed, block)
+      const verified = records.map(fetched => {
+        const held = executor.held(fetched.digest)
+        if (!held) this.#checkRecord(fetched, block)
+        const signed = held ?? fetched
         // Records that the mempool holds may not be on disk yet, and a final block must not be stored
         // without its records.
-        if (held && executor.isStored(signed.digest)) continue
-        operations.push({ type: 'put', key: recordKey(signed.digest), value: (held ?? signed).bytes, isLasting: true })
-      }
-      final.push(executor.follow(block, records, certified))
+        if (!held || !executor.isStored(signed.digest)) unstored.set(signed.digest, signed.bytes)
+        return signed
+      })
+      final.push(executor.follow(block, verified, certified))
       // A run may take seconds to execute, and the network has to be served meanwhile.
       await new Promise(resolve => setImmediate(resolve))
     }
     const commit = executor.commit(final, finality)
+    for (const { digest, verdict } of commit.records) if (isAbridged(verdict)) unstored.delete(digest)
+    const operations = [...unstored].map(
+      ([digest, value]): WriteOp => ({ type: 'put', key: recordKey(digest), value, isLasting: true }),
+    )
     await this.#ports.write([...operations, ...commit.operations, ...this.#ports.committing(commit)])
     commit.written()
     this.#ports.committed(commit)
