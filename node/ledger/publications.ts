@@ -35,16 +35,13 @@ export function applyPublication(draft: StateDraft, record: Publication): void {
   }
 }
 
-/** Returns the hashes of an applied publication, as its record has them. Throws `store_corrupt`. */
+/** Returns the hashes that the state holds of a publication, in the order of its record. */
 export function publishedHashes(state: StateReader, bank: Digest, number: number): Uint8Array {
   const count = getRow(state, publicationRow, bank, number)?.count ?? 0
   const segments = Array.from({ length: Math.ceil(count / segmentTokens) }, (_, segment) =>
     state.get(segmentKey('hashes', bank, number, segment)),
   )
-  const hashes = concatBytes(...segments.filter(segment => segment !== undefined))
-  if (count === 0 || hashes.length !== count * 32)
-    throw new MupibError('store_corrupt', `publication ${number} is not whole`)
-  return hashes
+  return concatBytes(...segments.filter(segment => segment !== undefined))
 }
 
 /** Returns whether tokens have expired at a block's time. Outages since their publication extend their life (E7). */

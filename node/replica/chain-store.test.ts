@@ -85,11 +85,14 @@ it('keeps a refused publication whole', async () => {
   expect(database.get(recordKey(signed.digest))).toEqual(signed.bytes)
 })
 
-it('returns no publication of which the state has lost a row', async () => {
+it('returns no publication of which the state has changed or lost a row', async () => {
   const { chain, database, signed } = await published(300)
   const { signer } = signed.record
-  for (const key of [segmentKey('hashes', signer, 1, 1), publicationRow.key(signer, 1)]) {
+  const hashes = segmentKey('hashes', signer, 1, 1)
+  await database.write([{ type: 'put', key: stateRowKey(hashes), value: new Uint8Array(128 * 32) }], { sync: true })
+  expect(() => chain.recordBytes(signed.digest)).toThrow(CorruptionError)
+  for (const key of [hashes, publicationRow.key(signer, 1)]) {
     await database.write([{ type: 'delete', key: stateRowKey(key) }], { sync: true })
-    expect(() => chain.recordBytes(signed.digest)).toThrow('publication 1 is not whole')
+    expect(() => chain.recordBytes(signed.digest)).toThrow(CorruptionError)
   }
 })

@@ -8,6 +8,7 @@ import { type History, historyPath, restoreHistory } from '../../proto/history.t
 import { limits } from '../../proto/limits.ts'
 import {
   decodeHashedRecord,
+  digestOfRecordBytes,
   hasPayments,
   type Publication,
   recordContent,
@@ -244,7 +245,11 @@ export class ChainStore {
       const { record, signature } = decodeHashedRecord(bytes.subarray(1), digest)
       const state = { get: (key: Uint8Array) => this.#database.get(stateRowKey(key)) }
       const hashes = publishedHashes(state, record.signer, record.number)
-      return concatBytes(recordContent({ ...(record as Publication), hashes }), signature)
+      const whole = concatBytes(recordContent({ ...(record as Publication), hashes }), signature)
+      // those rows were not read through the state tree
+      if (digestOfRecordBytes(whole) !== digest)
+        throw new CorruptionError(`the store is damaged: the state does not match publication ${digest}`)
+      return whole
     })
   }
 
