@@ -138,7 +138,7 @@ export class Auditor {
     queues.resume()
     // those that were decided during the recovery
     for (const { user } of await context.store.lostBlocks()) queues.noteLost(user)
-    outbox.start()
+    outbox.start((open, paid) => this.frozen.bookInstead(open, paid))
     this.members.onChange(() => outbox.noteMembers())
     await channels.book.resume()
     context.salesWindow.start(() => void context.write([{ operations: [context.store.putAwaitsSales(false)] }]))

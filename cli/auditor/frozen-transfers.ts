@@ -8,6 +8,7 @@ import type { Context } from './context.ts'
 import type { DoubtedApprovals } from './doubted-approvals.ts'
 import type { BlockOf, Settlement } from './money-store.ts'
 import type { Outbox } from './outbox.ts'
+import type { Paid } from './paid-transfers.ts'
 import { wholeShareOf } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import { bookedOf, signedOf, transactionsOf } from './store.ts'
@@ -74,6 +75,16 @@ export class FrozenTransfers {
     return ruled
   }
 
+  /** Books what a bank has paid in place of an open transfer, if only their rounding differs. Returns whether it does. */
+  async bookInstead(open: Settlement, paid: Paid): Promise<boolean> {
+    // the payment's worth and user are not known until its vendor has presented it
+    if (open.vendorName === '' || !isShare(paid, open, open.withholdingBp)) return false
+    const blocks = await this.#blocksOf(open.payload)
+    const taken = this.#outbox.takeOut(open)
+    if (taken) await this.#context.write([taken, this.#settling.replace(open, paid, blocks)])
+    return true
+  }
+
   async #ruleOnBooked(settlement: Settlement, ruling: Ruling): Promise<Ruled> {
     const paid = await this.#outbox.paidFor(settlement)
     const ruled = paid ? 'paid_already' : ruling === 'pay' ? 'released' : 'cancelled'
@@ -126,6 +137,12 @@ export class FrozenTransfers {
       }
     return found
   }
+}
+
+/** Returns whether a transfer gives a vendor its share of a payment, rounded up or down. Any other may be a thief's. */
+function isShare({ statement }: Paid, sale: Pick<Settlement, 'vendor' | 'worth'>, withholdingBp: number): boolean {
+  const excess = statement.amount * 10_000n - sale.worth * BigInt(10_000 - withholdingBp)
+  return toHex(statement.payee) === sale.vendor && statement.amount > 0n && -10_000n < excess && excess < 10_000n
 }
 
 const notFrozen = (payment: Digest): MupibError =>

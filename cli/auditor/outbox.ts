@@ -24,7 +24,7 @@ import { clockSkewMsMax } from '../shared/signed-http.ts'
 import type { Change, Context } from './context.ts'
 import type { BankExposure } from './exposure.ts'
 import type { OpenRedemption, Settlement } from './money-store.ts'
-import { paidTransfer } from './paid-transfers.ts'
+import { type Paid, paidTransfer } from './paid-transfers.ts'
 import type { Sender } from './settling.ts'
 import type { KeptBlockAnswer } from './store.ts'
 import { type Done, retry, Workers } from './worker.ts'
@@ -84,6 +84,7 @@ export class Outbox implements Sender {
   readonly #restsUntil = new Map<string, number>()
   /** The last numbers given out. */
   readonly #last: Record<'transfer' | 'redemption', number>
+  #bookInstead: BookInstead = async () => false
 
   private constructor(
     context: Context,
@@ -130,7 +131,8 @@ export class Outbox implements Sender {
     return new Outbox(context, checks, banks, transfers, redemptions)
   }
 
-  start(): void {
+  start(bookInstead: BookInstead): void {
+    this.#bookInstead = bookInstead
     this.#redemptions.start()
     this.#transfers.start()
     this.noteMembers()
@@ -188,15 +190,21 @@ export class Outbox implements Sender {
     // it may have been on its way when the key was revoked
     await this.#transfers.of(transfer!.statement.bank).settled()
     for (const bank of new Set([transfer!.statement.bank, home.own.bank])) {
-      // a thief can name any
-      if (!home.members.find('bank', bank) || home.members.hasEnded('bank', bank)) continue
-      const paid = await paidTransfer(this.#caller, home, bank, payload)
+      const paid = await this.paidAt(bank, payload)
       if (paid) return paid
     }
     return undefined
   }
 
-  /** Ends a frozen transfer without sending it; undefined if it is not open any more. */
+  /** Returns what one bank has paid for a payment. Throws what asking throws. */
+  async paidAt(bank: string, payment: Digest): Promise<Settlement['transfer']> {
+    const { home } = this.#context
+    // a thief can name any
+    if (!home.members.find('bank', bank) || home.members.hasEnded('bank', bank)) return undefined
+    return paidTransfer(this.#caller, home, bank, payment)
+  }
+
+  /** Ends a transfer without sending it; undefined if it is not open any more. */
   takeOut(settlement: Settlement): Change | undefined {
     const number = this.#transfers.of(settlement.transfer!.statement.bank).remove(settlement)
     return number === undefined ? undefined : { operations: [this.#context.money.dropOpenTransfer(number)] }
@@ -285,19 +293,24 @@ export class Outbox implements Sender {
   async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
-    const reply = await this.#order<Transferred>(peer, '/transfers', { transfers }).catch((error: unknown) => {
+    const reply = await this.#order<Transferred>(peer, '/transfers', { transfers }).catch(async (error: unknown) => {
       // the same code without a payment means that the auditor's key has somebody else's account
       const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
       if (part.length > 1 || !isAboutIt) throw error
-      // a store that is now lost already had it paid, perhaps with different rounding
+      const [number, settlement] = part[0]!
+      // a failure to ask counts as a refusal of this transfer, or it would hold up the others
+      const paid = await this.paidAt(bank, settlement.payload).catch(() => Promise.reject(error))
+      if (paid && (await this.#bookInstead(settlement, paid))) return void done(number)
+      // a thief came first: repeating the order would not help, and reconciling shows it
       const startedAt = this.#context.money.bankStart(bank) ?? 0
       return {
         startedAt,
         expected: startedAt,
         revoked: 0,
-        results: [{ payload: part[0]![1].payload, state: 'repeated' }],
+        results: [{ payload: settlement.payload, state: 'repeated' }],
       }
     })
+    if (!reply) return
     const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
     const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
     const paid = part.filter(isPaid)
@@ -436,6 +449,9 @@ export class Outbox implements Sender {
     await Promise.all([this.#transfers.close(), this.#redemptions.close(), ...asking])
   }
 }
+
+/** Ends an open transfer by booking another one that its bank has paid. Returns false if that one does not count. */
+type BookInstead = (open: Settlement, paid: Paid) => Promise<boolean>
 
 type OpenTransfer = readonly [number, Settlement]
 

@@ -11,7 +11,7 @@ import { transfersPerPage } from '../shared/parts.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { AuditorHome } from './context.ts'
 
-type Paid = SignedStatement<Transfer>
+export type Paid = SignedStatement<Transfer>
 
 async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, query: string): Promise<Paid[]> {
   const peer = serviceNamed(home.servicesFile, bank, 'bank')

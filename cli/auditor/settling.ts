@@ -119,23 +119,25 @@ export class Settling {
   }
 
   /**
-   * Takes a frozen transfer out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
+   * Takes an open transfer out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
    * the payment. Otherwise a transfer of nothing is ordered, which the bank remembers even if this store is lost.
    */
-  replace(frozen: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
+  replace(open: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
     const { money } = this.#context
-    const transfer = paid ?? this.#sign(frozen.payload, frozen.vendor, 0n)
+    const transfer = paid ?? this.#sign(open.payload, open.vendor, 0n)
     const { amount, payee } = transfer.statement
     const vendor = toHex(payee)
-    const less = this.#totalsWith(frozen.vendor, -frozen.transfer!.statement.amount)
-    this.#totals.set(frozen.vendor, less)
-    const settlement = { ...frozen, vendor, due: amount * 10_000n, transfer, shownUnder: undefined }
+    const less = this.#totalsWith(open.vendor, -open.transfer!.statement.amount)
+    this.#totals.set(open.vendor, less)
+    // the fraction stays, because later transfers may have paid it
+    const due = open.due + (amount - open.transfer!.statement.amount) * 10_000n
+    const settlement = { ...open, vendor, due, transfer, shownUnder: undefined }
     const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), !paid)
     return {
       operations: [
-        money.putVendorTotals(frozen.vendor, less),
+        money.putVendorTotals(open.vendor, less),
         ...operations,
-        ...(paid ? [money.putTransferred(frozen.payload, paid.statement.bank, Date.now())] : []),
+        ...(paid ? [money.putTransferred(open.payload, paid.statement.bank, Date.now())] : []),
         ...blocks.map(({ user, number }) => money.putStaleBooks(user, number, true)),
       ],
       done,

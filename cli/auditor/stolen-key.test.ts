@@ -79,22 +79,28 @@ function transferAsThief(
   { network, fingerprint: signer, key, certificate }: AuditorHome,
   payload: string,
   amount = 0n,
+  payee = world.vendor.key.publicKey,
 ) {
-  const order = { network, signer, payload, time: Date.now(), bank: 'bank', payee: world.vendor.key.publicKey }
+  const order = { network, signer, payload, time: Date.now(), bank: 'bank', payee }
   return world.bank.transfer([signStatement({ kind: 'transfer', ...order, amount }, key)], certificate)
 }
 
 /** Starts an auditor and a user, then lets a thief act with the auditor's key, and recovers with another. */
 async function afterTheft(
   own: Record<string, unknown>,
-  steal: (world: AuditorWorld, user: TestUser, transfer: (payload: string) => Promise<unknown>) => unknown,
+  steal: (
+    world: AuditorWorld,
+    user: TestUser,
+    transfer: (payload: string) => Promise<unknown>,
+    robbed: AuditorHome,
+  ) => unknown,
 ) {
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({ withholding: 0, ...own }, store)
   const user = await world.user(2)
   await robbed.close()
-  await steal(world, user, payload => transferAsThief(world, robbed.home, payload))
+  await steal(world, user, payload => transferAsThief(world, robbed.home, payload), robbed.home)
   const auditor = await world.auditorAt(await rekey(world, robbed.home), store, true)
   world.onClose(() => auditor.close())
   return { world, user, auditor, store }
@@ -154,6 +160,66 @@ async function differences(auditor: Auditor): Promise<string[]> {
   const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor, 1))
   return checks.flatMap(({ faults }) => faults)
 }
+
+/** Recovers a sale from its block. Only then the bank pays `amount` under the revoked key, and the vendor comes back. */
+async function paidAfterRecovery(worth: number, amount: bigint, isToOther = false) {
+  let payment!: PresentedPayment
+  let former!: AuditorHome
+  const { world, user, auditor } = await afterTheft({ withholding: 2_000 }, (world, user, _, home) => {
+    former = home
+    payment = world.pay(user, user.tokens.slice(0, worth))
+    decideBlock(world.net.ledger, user.identity.key, [payment])
+  })
+  const { certificate } = auditor.home
+  const payee = isToOther ? await world.identify('vendor', 'other') : world.vendor
+  await world.bank.openAccount(payee.certificate)
+  await transferAsThief(world, { ...former, certificate }, world.digest(payment), amount, payee.key.publicKey)
+  const paid = (await world.bank.transfersOf(certificate, {}))[0]!
+  const presented = withApproval(world, auditor, user, payment)
+  const shown = { ...presented.shown, transfer: statementToJson(paid) }
+  const comeBack = () =>
+    auditor.intake.present({ ...presented, shown }, world.vendor.certificate).then(() => auditor.flush())
+  return { world, auditor, paid, comeBack }
+}
+
+it.for([
+  ['the share, rounded up', 2, 2n, false, 2n],
+  ['more', 2, 3n, false, 1n],
+  ['nothing', 2, 0n, false, 1n],
+  ['another vendor', 2, 2n, true, 1n],
+] as const)('books only another rounding if its bank has paid %s', async ([, worth, amount, isToOther, paid]) => {
+  const { auditor, comeBack } = await paidAfterRecovery(worth, amount, isToOther)
+  expect(await comeBack()).toMatchObject({ undone: 0 })
+  expect(await booksJson(auditor)).toMatchObject({ decided: { paid }, vendors: [{ paid }] })
+  expect((await differences(auditor)).length > 0).toBe(paid !== amount)
+})
+
+it.for(['forges', 'withholds'])('pays other transfers while its bank %s the one that it has paid', async lie => {
+  const { world, auditor, paid, comeBack } = await paidAfterRecovery(2, 2n)
+  const asked = vi.spyOn(world.bank, 'transfersOf')
+  if (lie === 'forges') asked.mockResolvedValue([signStatement(paid.statement, keyOf('bank'))])
+  else asked.mockRejectedValue(new MupibError('timeout', 'not now'))
+  await comeBack()
+  const user = await world.user(5)
+  await world.buy(auditor, user, user.tokens)
+  await auditor.flush()
+  expect(auditor.outbox.openTransfers()).toMatchObject([{ transfer: { statement: { amount: 1n } } }])
+  asked.mockRestore()
+  expect(await auditor.flush()).toMatchObject({ undone: 0 })
+  expect(await differences(auditor)).toEqual([])
+})
+
+it('keeps the fraction that a vendor is due when it books another rounding', async () => {
+  const world = await startWorld()
+  const auditor = await world.auditor({ withholding: 2_000 })
+  world.onClose(() => auditor.close())
+  const user = await world.user(4)
+  const payments = [0, 2].map(at => world.pay(user, user.tokens.slice(at, at + 2)))
+  await transferAsThief(world, auditor.home, world.digest(payments[0]!), 2n)
+  await answersTo(world, auditor, user, payments)
+  await auditor.flush()
+  expect(await differences(auditor)).toEqual([])
+})
 
 it('does not take a transfer of more than a payment is worth for that of a lost store', async () => {
   const world = await startWorld()
