@@ -71,7 +71,7 @@ export function paysVendor(
   keys: readonly string[],
 ): boolean {
   const { bank, signer, payee, amount } = transfer
-  // a share that rounds to nothing is never transferred
+  // a transfer of nothing costs a thief nothing
   if (amount === 0n || !keys.includes(toHex(payee))) return false
   // a lost store may have withheld more
   if (!members.isRetired(signer, Date.now())) return true
@@ -196,10 +196,19 @@ export class LostPayments {
     const transfer = ordered && certifiedKeys(vendor).includes(toHex(ordered.statement.payee)) ? ordered : undefined
     const isKnown = known?.statement.answer === 'approved'
     const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
+    const mayBePaid = shown?.transfer !== undefined
     const changes = (): Change[] => [
       keep,
       authorizations.keep(approval),
-      settling.restore({ payload: digest, vendor: payee, vendorName: vendor.name, worth, transfer, shownUnder }),
+      settling.restore({
+        payload: digest,
+        vendor: payee,
+        vendorName: vendor.name,
+        worth,
+        transfer,
+        shownUnder,
+        mayBePaid,
+      }),
     ]
     if (!isOpen) {
       const stale = { operations: [money.putStaleBooks(user, approval.statement.block, true)] }

@@ -184,6 +184,7 @@ async function paidAfterRecovery(worth: number, amount: bigint, isToOther = fals
 
 it.for([
   ['the share, rounded up', 2, 2n, false, 2n],
+  ['a share of less than a unit, rounded up', 1, 1n, false, 1n],
   ['more', 2, 3n, false, 1n],
   ['nothing', 2, 0n, false, 1n],
   ['another vendor', 2, 2n, true, 1n],
