@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { type AnswerName, signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
@@ -69,13 +70,39 @@ it('owes nothing until its operator says so, then pays once, and leaves the toke
     { payment: world.digest(payment), vendor: 'vendor-1', amount: 4n, isBooked: false },
   ])
 
-  const rulings = await Promise.allSettled([rule('pay'), rule('pay')])
-  expect(rulings).toMatchObject([{ value: 'released' }, { reason: { code: 'not_found' } }])
+  const rulings = await Promise.all([1, 2].map(() => rule('pay').catch(({ code }) => code)))
+  expect(rulings.sort()).toEqual(['not_found', 'released'])
   await restart()
   expect(said(await show())).toBe('approved')
   await auditor.flush()
   expect([received(), await auditor.frozen.list(), await brokenChecks()]).toEqual([4n, [], []])
   expect(auditor.context.store.block(user.key, 1)).toBeUndefined()
+})
+
+/** Has the bank pay under the revoked key, unseen by the recovery. */
+function payUnseen(amount: bigint) {
+  const heading = { network: former.network, signer: former.fingerprint, payload: world.digest(payment), time: 1 }
+  const order = { kind: 'transfer', ...heading, bank: 'bank', payee: world.vendor.key.publicKey, amount } as const
+  return world.bank.transfer([signStatement(order, former.key)], auditor.home.certificate)
+}
+
+it('asks its bank before it pays, and books the share that was paid already', async () => {
+  await recover()
+  await show()
+  await payUnseen(4n)
+  vi.spyOn(world.bank, 'transfersOf').mockRejectedValueOnce(new MupibError('timeout', 'not now'))
+  await expect(rule('pay')).rejects.toMatchObject({ code: 'timeout' })
+  expect(await rule('pay')).toBe('paid_already')
+  expect([said(await show()), received(), await brokenChecks()]).toEqual(['approved', 4n, []])
+  expect((await auditBooks(auditor)).settlements).toMatchObject([{ transfer: '4', state: 'paid' }])
+})
+
+it.for([0n, 3n, 5n])('refuses to pay if a thief has had %s paid for the payment', async amount => {
+  await recover()
+  await show()
+  await payUnseen(amount)
+  await expect(rule('pay')).rejects.toMatchObject({ code: 'conflict' })
+  expect([await rule('cancel'), (await auditBooks(auditor)).settlements]).toEqual(['cancelled', []])
 })
 
 it('leaves them to their holder after another loss, whichever approval the vendor shows', async () => {

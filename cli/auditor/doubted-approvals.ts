@@ -10,6 +10,7 @@ import type { PresentedPayment } from '../shared/payment.ts'
 import type { Authorizations } from './authorizations.ts'
 import type { Change, Context } from './context.ts'
 import type { BlockOf, DoubtedApproval } from './money-store.ts'
+import type { Paid } from './paid-transfers.ts'
 import type { Settling } from './settling.ts'
 
 /** A thief's vendor must not make the list too long to be sent. */
@@ -87,10 +88,10 @@ export class DoubtedApprovals {
   }
 
   /** Approves and settles the payment, which these blocks may hold. It goes into no other: its user may have the tokens back. */
-  pay(doubted: DoubtedApproval, blocks: readonly BlockOf[]): Change[] {
+  pay(doubted: DoubtedApproval, paid: Paid | undefined, blocks: readonly BlockOf[]): Change[] {
     return [
       this.#authorizations.rule(doubted.payload, { answer: 'approved' }),
-      this.#settling.restore(doubted),
+      this.#settling.restore({ ...doubted, transfer: paid, isPaid: paid !== undefined }),
       { operations: blocks.map(({ user, number }) => this.#context.money.putStaleBooks(user, number, true)) },
     ]
   }

@@ -6,7 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { Context } from './context.ts'
 import type { DoubtedApprovals } from './doubted-approvals.ts'
-import type { BlockOf, Settlement } from './money-store.ts'
+import type { BlockOf, DoubtedApproval, Settlement } from './money-store.ts'
 import type { Outbox } from './outbox.ts'
 import type { Paid } from './paid-transfers.ts'
 import { wholeShareOf } from './settlement.ts'
@@ -63,8 +63,8 @@ export class FrozenTransfers {
   }
 
   /**
-   * Has a frozen transfer sent to its bank after all, or takes it out of the books. Throws `not_found`, `too_early`, and what asking
-   * the bank throws: what that has paid for the payment belongs in the books, whatever the ruling.
+   * Has a frozen transfer sent to its bank after all, or takes it out of the books. Throws `not_found`, `too_early`, `conflict`, and
+   * what asking the bank throws: what that has paid for the payment belongs in the books, whatever the ruling.
    */
   async rule(payment: Digest, ruling: Ruling): Promise<Ruled> {
     const settlement = this.#outbox.frozen().find(({ payload }) => payload === payment)
@@ -100,12 +100,24 @@ export class FrozenTransfers {
   async #ruleOnDoubted(payment: Digest, ruling: Ruling): Promise<Ruled> {
     const doubted = this.#context.money.doubtedApproval(payment)
     if (!doubted) throw notFrozen(payment)
-    if (ruling === 'pay') this.#doubted.checkPayable(payment)
+    const paid = ruling === 'pay' ? await this.#checkPayable(doubted) : undefined
     const blocks = ruling === 'pay' ? await this.#blocksOf(payment) : undefined
     // another ruling may have come first
     if (!this.#doubted.takeOut(payment)) throw notFrozen(payment)
-    await this.#context.write(blocks ? this.#doubted.pay(doubted, blocks) : [this.#doubted.cancel(doubted)])
-    return blocks ? 'released' : 'cancelled'
+    await this.#context.write(blocks ? this.#doubted.pay(doubted, paid, blocks) : [this.#doubted.cancel(doubted)])
+    return paid ? 'paid_already' : blocks ? 'released' : 'cancelled'
+  }
+
+  /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if the bank has paid another. */
+  async #checkPayable(doubted: DoubtedApproval): Promise<Paid | undefined> {
+    const { bank, withholdingBp } = this.#context.home.own
+    this.#doubted.checkPayable(doubted.payload)
+    const paid = await this.#outbox.paidAt(bank, doubted.payload)
+    if (!paid || isShare(paid, doubted, withholdingBp)) return paid
+    const { amount, payee } = paid.statement
+    throw new MupibError('conflict', `${bank} has already paid ${amount} to ${toHex(payee)} for this payment`, {
+      hint: `it pays only once: cancel this one, and pay what you still owe ${doubted.vendorName} by other means`,
+    })
   }
 
   /** Returns the blocks whose books count the transfer, and all that were being decided during the search. */
