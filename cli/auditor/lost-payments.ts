@@ -196,19 +196,10 @@ export class LostPayments {
     const transfer = ordered && certifiedKeys(vendor).includes(toHex(ordered.statement.payee)) ? ordered : undefined
     const isKnown = known?.statement.answer === 'approved'
     const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
-    const mayBePaid = shown?.transfer !== undefined
     const changes = (): Change[] => [
       keep,
       authorizations.keep(approval),
-      settling.restore({
-        payload: digest,
-        vendor: payee,
-        vendorName: vendor.name,
-        worth,
-        transfer,
-        shownUnder,
-        mayBePaid,
-      }),
+      settling.restore({ payload: digest, vendor: payee, vendorName: vendor.name, worth, transfer, shownUnder }),
     ]
     if (!isOpen) {
       const stale = { operations: [money.putStaleBooks(user, approval.statement.block, true)] }

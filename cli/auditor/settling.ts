@@ -51,8 +51,6 @@ interface RestoredPayment {
   readonly transfer?: SignedStatement<Transfer> | undefined
   /** True if the bank has carried out the transfer. */
   readonly isPaid?: boolean
-  /** True if the vendor holds a transfer, even one that does not count. */
-  readonly mayBePaid?: boolean
   readonly shownUnder?: Settlement['shownUnder']
 }
 
@@ -96,9 +94,8 @@ export class Settling {
     const { withholdingBp } = this.#context.home.own
     const before = this.#settlement(payload)
     const whole = wholeShareOf(worth, withholdingBp)
-    // even an order of nothing makes the bank report another transfer that it has paid
-    const needsOrder = vendor !== '' && (whole > 0n || restored.mayBePaid)
-    const transfer = before?.transfer ?? shown ?? (needsOrder ? this.#sign(payload, vendor, whole) : undefined)
+    const transfer =
+      before?.transfer ?? shown ?? (vendor === '' || whole === 0n ? undefined : this.#sign(payload, vendor, whole))
     const amount = transfer?.statement.amount ?? 0n
     const payee = transfer ? toHex(transfer.statement.payee) : vendor
     const isNew = transfer !== undefined && before?.transfer === undefined

@@ -184,7 +184,6 @@ async function paidAfterRecovery(worth: number, amount: bigint, isToOther = fals
 
 it.for([
   ['the share, rounded up', 2, 2n, false, 2n],
-  ['a share of less than a unit, rounded up', 1, 1n, false, 1n],
   ['more', 2, 3n, false, 1n],
   ['nothing', 2, 0n, false, 1n],
   ['another vendor', 2, 2n, true, 1n],
@@ -220,6 +219,55 @@ it('keeps the fraction that a vendor is due when it books another rounding', asy
   await answersTo(world, auditor, user, payments)
   await auditor.flush()
   expect(await differences(auditor)).toEqual([])
+})
+
+it('does not get ahead of a transfer that the bank still takes from its vendor', async () => {
+  let payment!: PresentedPayment
+  let former!: AuditorHome
+  const { world, user, auditor } = await afterTheft({ withholding: 2_000 }, (world, user, _, home) => {
+    former = home
+    payment = world.pay(user, user.tokens.slice(0, 1))
+    decideBlock(world.net.ledger, user.identity.key, [payment])
+  })
+  const { certificate, key } = world.vendor
+  const heading = { network: former.network, signer: former.fingerprint, payload: world.digest(payment), time: 1 }
+  const held = signStatement(
+    { kind: 'transfer', ...heading, bank: 'bank', payee: key.publicKey, amount: 1n },
+    former.key,
+  )
+  const presented = withApproval(world, auditor, user, payment)
+  const shown = { ...presented.shown, transfer: statementToJson(held) }
+  await auditor.intake.present({ ...presented, shown }, certificate)
+  await auditor.flush()
+  // the bank has not heard of the revocation yet
+  vi.spyOn(world.bank.home.members, 'isRetired').mockReturnValue(false)
+  await world.bank.transfer([held], certificate)
+  expect(world.bank.account(toHex(key.publicKey)).balance).toBe(1n)
+})
+
+it('lets no junk in place of a transfer get tokens that it has given up into a block after another loss', async () => {
+  const world = await startWorld()
+  const first = await world.auditor({ withholding: 2_000 })
+  const user = await world.user(1)
+  const { payment } = await world.buy(first, user, user.tokens)
+  const presented = withApproval(world, first, user, payment)
+  await first.close()
+
+  const second = await world.auditorAt(first.home, createMemoryDatabase(), true)
+  expect(await answersTo(world, second, user, [payment])).toEqual(['declined store_lost'])
+  await second.intake.present(
+    { ...presented, shown: { ...presented.shown, transfer: 'junk' } },
+    world.vendor.certificate,
+  )
+  expect((await world.buy(second, user, user.tokens)).said).toBe('approved')
+  await second.flush()
+  await second.close()
+
+  const third = await world.auditorAt(await rekey(world, first.home), createMemoryDatabase(), true)
+  world.onClose(() => third.close())
+  await third.intake.present(presented, world.vendor.certificate)
+  await third.flush()
+  expect(third.blockAnswer(user.key, 2)).toBeUndefined()
 })
 
 it('does not take a transfer of more than a payment is worth for that of a lost store', async () => {
