@@ -293,6 +293,7 @@ export class Outbox implements Sender {
   async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
+    const known = this.#lossesOf(bank)
     const reply = await this.#order<Transferred>(peer, '/transfers', { transfers }).catch(async (error: unknown) => {
       // the same code without a payment means that the auditor's key has somebody else's account
       const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
@@ -300,15 +301,14 @@ export class Outbox implements Sender {
       const [number, settlement] = part[0]!
       // a failure to ask counts as a refusal of this transfer, or it would hold up the others
       const paid = await this.paidAt(bank, settlement.payload).catch(() => Promise.reject(error))
-      if (paid && (await this.#bookInstead(settlement, paid))) return void done(number)
-      // a thief came first: repeating the order would not help, and reconciling shows it
-      const startedAt = this.#context.money.bankStart(bank) ?? 0
-      return {
-        startedAt,
-        expected: startedAt,
-        revoked: 0,
-        results: [{ payload: settlement.payload, state: 'repeated' }],
-      }
+      await this.#replies.run(bank, async () => {
+        // the bank may have lost what it had paid, and the repeats for that loss are over
+        if (this.#lossesOf(bank) !== known) throw error
+        if (paid && (await this.#bookInstead(settlement, paid))) return
+        // a thief came first: repeating the order would not help, and reconciling shows it
+        await this.#context.write([{ operations: this.#putPaid(bank, part) }])
+      })
+      done(number)
     })
     if (!reply) return
     const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
@@ -321,14 +321,23 @@ export class Outbox implements Sender {
     if (failed)
       this.#transfers.of(bank).lastFailure =
         errorCodes.find(code => code === states.get(failed[1].payload)) ?? 'malformed'
+    await this.#heard(peer, reply, this.#putPaid(bank, paid))
+    for (const [number] of paid) done(number)
+  }
+
+  #putPaid(bank: string, paid: readonly OpenTransfer[]): WriteOp[] {
     const { money } = this.#context
     const time = Date.now()
-    const operations = paid.flatMap(([number, { payload }]) => [
+    return paid.flatMap(([number, { payload }]) => [
       money.dropOpenTransfer(number),
       money.putTransferred(payload, bank, time),
     ])
-    await this.#heard(peer, reply, operations)
-    for (const [number] of paid) done(number)
+  }
+
+  /** Returns a text that changes whenever a bank's confirmed orders are opened again. */
+  #lossesOf(bank: string): string {
+    const { money } = this.#context
+    return `${money.bankStart(bank)} ${money.bankRevocations(bank)}`
   }
 
   async #order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {

@@ -20,7 +20,7 @@ import { createServer } from '../shared/server.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, rekey, said, type TestUser } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
-import { altered } from '../testing/homes.ts'
+import { altered, keepCopy, restoreCopy } from '../testing/homes.ts'
 import { run } from '../testing/in-process.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
@@ -173,6 +173,8 @@ async function paidAfterRecovery(worth: number, amount: bigint, isToOther = fals
   const { certificate } = auditor.home
   const payee = isToOther ? await world.identify('vendor', 'other') : world.vendor
   await world.bank.openAccount(payee.certificate)
+  await world.restartBank(keepCopy)
+  await auditor.flush()
   await transferAsThief(world, { ...former, certificate }, world.digest(payment), amount, payee.key.publicKey)
   const paid = (await world.bank.transfersOf(certificate, {}))[0]!
   const presented = withApproval(world, auditor, user, payment)
@@ -268,6 +270,21 @@ it('lets no junk in place of a transfer get tokens that it has given up into a b
   await third.intake.present(presented, world.vendor.certificate)
   await third.flush()
   expect(third.blockAnswer(user.key, 2)).toBeUndefined()
+})
+
+it.for(['before', 'after'])('pays a vendor if its bank is restored just %s it names what it has paid', async when => {
+  const { world, auditor, comeBack } = await paidAfterRecovery(2, 2n)
+  const { outbox } = auditor
+  vi.spyOn(outbox, 'paidAt').mockImplementationOnce(async (...asked) => {
+    const paid = await outbox.paidAt(...asked)
+    await world.restartBank(restoreCopy)
+    await outbox.askBanks()
+    return when === 'after' ? paid : outbox.paidAt(...asked)
+  })
+  await comeBack()
+  await auditor.flush()
+  expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(1n)
+  expect(await differences(auditor)).toEqual([])
 })
 
 it('does not take a transfer of more than a payment is worth for that of a lost store', async () => {
