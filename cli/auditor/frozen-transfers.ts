@@ -79,6 +79,9 @@ export class FrozenTransfers {
   async bookInstead(open: Settlement, paid: Paid): Promise<boolean> {
     // the payment's worth and user are not known until its vendor has presented it
     if (open.vendorName === '' || !isShare(paid, open, open.withholdingBp)) return false
+    const { store } = this.#context
+    // no lost store has seen a later payment, so the other transfer reveals a thief
+    if (store.payments.presented(open.payload)!.payment.time > store.recoveredAt()) return false
     const blocks = await this.#blocksOf(open.payload)
     const taken = this.#outbox.takeOut(open)
     if (taken) await this.#context.write([taken, this.#settling.replace(open, paid, blocks)])

@@ -213,14 +213,32 @@ it.for(['forges', 'withholds'])('pays other transfers while its bank %s the one 
 
 it('keeps the fraction that a vendor is due when it books another rounding', async () => {
   const world = await startWorld()
+  const store = kept(createMemoryDatabase())
+  const copied = await world.auditor({ withholding: 2_000 }, store)
+  const user = await world.user(4)
+  const payments = [0, 2].map(at => world.pay(user, user.tokens.slice(at, at + 2)))
+  await transferAsThief(world, copied.home, world.digest(payments[0]!), 2n)
+  const url = world.urlOf('bank')
+  world.address('bank', 'http://127.0.0.1:9')
+  await answersTo(world, copied, user, payments)
+  await copied.close()
+  world.address('bank', url)
+  const auditor = await world.auditorAt(copied.home, store, true)
+  world.onClose(() => auditor.close())
+  await auditor.flush()
+  expect(await differences(auditor)).toEqual([])
+})
+
+it('shows another rounding as a difference if no lost store can have signed it', async () => {
+  const world = await startWorld()
   const auditor = await world.auditor({ withholding: 2_000 })
   world.onClose(() => auditor.close())
   const user = await world.user(4)
   const payments = [0, 2].map(at => world.pay(user, user.tokens.slice(at, at + 2)))
-  await transferAsThief(world, auditor.home, world.digest(payments[0]!), 2n)
+  for (const payment of payments) await transferAsThief(world, auditor.home, world.digest(payment), 1n)
   await answersTo(world, auditor, user, payments)
   await auditor.flush()
-  expect(await differences(auditor)).toEqual([])
+  expect(await differences(auditor)).toEqual([expect.stringContaining('2 here, 1 there')])
 })
 
 it('does not get ahead of a transfer that the bank still takes from its vendor', async () => {
