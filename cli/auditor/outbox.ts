@@ -298,17 +298,9 @@ export class Outbox implements Sender {
       // the same code without a payment means that the auditor's key has somebody else's account
       const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
       if (part.length > 1 || !isAboutIt) throw error
-      const [number, settlement] = part[0]!
-      // a failure to ask counts as a refusal of this transfer, or it would hold up the others
-      const paid = await this.paidAt(bank, settlement.payload).catch(() => Promise.reject(error))
-      await this.#replies.run(bank, async () => {
-        // the bank may have lost what it had paid, and the repeats for that loss are over
-        if (this.#lossesOf(bank) !== known) throw error
-        if (paid && (await this.#bookInstead(settlement, paid))) return
-        // a thief came first: repeating the order would not help, and reconciling shows it
-        await this.#context.write([{ operations: this.#putPaid(bank, part) }])
-      })
-      done(number)
+      // a failure counts as a refusal of this transfer, or it would hold up the others
+      if (!(await this.#endConflict(bank, part[0]!, known))) throw error
+      done(part[0]![0])
     })
     if (!reply) return
     const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
@@ -323,6 +315,21 @@ export class Outbox implements Sender {
         errorCodes.find(code => code === states.get(failed[1].payload)) ?? 'malformed'
     await this.#heard(peer, reply, this.#putPaid(bank, paid))
     for (const [number] of paid) done(number)
+  }
+
+  /** Ends a transfer in whose place the bank has paid another. False if it stays open. `known`: `#lossesOf` when it was sent. */
+  async #endConflict(bank: string, open: OpenTransfer, known: string): Promise<boolean> {
+    const [, settlement] = open
+    const [paid] = await Promise.allSettled([this.paidAt(bank, settlement.payload)])
+    if (paid.status === 'rejected') return false
+    return this.#replies.run(bank, async () => {
+      // the bank may have lost what it had paid, and the repeats for that loss are over
+      if (this.#lossesOf(bank) !== known) return false
+      const isBooked = paid.value && (await this.#bookInstead(settlement, paid.value))
+      // a thief came first: repeating the order would not help, and reconciling shows it
+      if (!isBooked) await this.#context.write([{ operations: this.#putPaid(bank, [open]) }])
+      return true
+    })
   }
 
   #putPaid(bank: string, paid: readonly OpenTransfer[]): WriteOp[] {
