@@ -86,8 +86,10 @@ const decidedSoon: Checker = run => {
       inquiry.broken(
         `the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms, the faults ${Math.round(faultsMs)} ms`,
       )
+  // one that is never decided has waited at least until its probe last asked for it
+  const lastAsked = new Map([...eventsOf(run, 'invoke')].map(({ record, at }) => [record, at]))
   for (const [record, since] of handedIn) {
-    const at = decided.get(record)
+    const at = decided.get(record) ?? lastAsked.get(record)
     if (at === undefined || at <= healedAt) continue
     inquiry.checked += 1
     const waited = Math.round(at - Math.max(since, healedAt))
