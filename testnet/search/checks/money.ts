@@ -37,7 +37,8 @@ function nextBlockSize(w0: number, blockSize: number, gammaBefore: number, gamma
 
 /**
  * I6: what an auditor delivers without a verdict stays below the W that it knew. Payments are queued while a block is in flight, so that W from
- * before the auditor's last block counts. All auditors of a drawn experiment have the same neutral terms.
+ * before the auditor's last block counts, unless a payment waited in that block: then none is queued until the W after it is known (Q2, Q4).
+ * All auditors of a drawn experiment have the same neutral terms.
  */
 const exposureBounded: Checker = run => {
   const inquiry = new Inquiry('I6', 'what an auditor delivers before the verdict stays below W')
@@ -66,7 +67,9 @@ const exposureBounded: Checker = run => {
       )
     const blockSize = nextBlockSize(status.w0, status.blockSize, gammaBefore, gammaAfter)
     statuses.set(user, { w0: status.w0, blockSize })
-    known.set(`${signer}/${user}`, [...ofAuditor, blockSize])
+    // an auditor does not wait for the blocks of a thief or a lost store
+    const hasWaited = pending > 0 && !harmed.has(signer) && stolen.size === 0
+    known.set(`${signer}/${user}`, hasWaited ? [blockSize, blockSize] : [...ofAuditor, blockSize])
   }
   inquiry.restsOn(counted(inquiry.checked, 'token block'))
   return inquiry.finding()
