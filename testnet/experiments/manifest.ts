@@ -125,6 +125,8 @@ const actions = {
     /** Left out, the first of `floodsBy`. */
     what: z.enum([...new Set(Object.values(floodsBy).flat())]).optional(),
     perSecond: z.number().int().min(1).default(200),
+    /** Claims are signed with this member's key, and spend its budget. */
+    signer: z.enum(['bank', 'auditor', 'probe-1']).optional(),
   }),
   revoke: party(
     /^((bank|auditor)(-2)?|flooder|vendor-\d+|till|client-\d+|user-1)$/,
@@ -235,6 +237,8 @@ const network = z
     tokenLife: duration.optional(),
     /** How long a payment may run at most. Whoever has lost a store waits as long for what it may lack. */
     paymentTime: duration.default(600_000),
+    /** What the records of one certificate may add to the ledger in a day (E8). Left out, 64 GB. */
+    bytesPerDay: z.number().int().min(1).max(limits.clientBytesPerDay).optional(),
     /** Validators that are adversaries from the start, and what they do. */
     byzantine,
   })

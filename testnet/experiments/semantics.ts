@@ -154,6 +154,8 @@ function idleIn(fault: Fault, at: number, { network }: Manifest): Flaw[] {
         hint: `write ${floodsBy[fault.by].join(' or ')}`,
       },
     ]
+  if (fault.action === 'flood' && fault.signer && fault.what !== 'claims')
+    return [{ path: [...path, 'signer'], message: 'signs only claims', hint: 'write "what: claims"' }]
   if (
     network.validators === 1 &&
     ('links' in fault || ['cut', 'partition', 'isolate', 'bridge', 'followLeader'].includes(fault.action))

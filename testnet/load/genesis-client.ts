@@ -28,8 +28,9 @@ export function certificateOf(genesis: Genesis, name: string): Digest {
 export function genesisSigner(
   files: NetworkFiles,
   name: string,
+  keyFile = path.join(files.clientsFolder, name, 'key.json'),
 ): Pick<GenesisClient, 'key' | 'heading'> & { readonly seed: Uint8Array; readonly genesis: Genesis } {
-  const { seed, key } = readIdentity(path.join(files.clientsFolder, name, 'key.json'))
+  const { seed, key } = readIdentity(keyFile)
   const genesis = readGenesis(files.genesisFile)
   return { seed, key, genesis, heading: { network: genesisHash(genesis), signer: certificateOf(genesis, name) } }
 }

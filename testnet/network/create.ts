@@ -67,6 +67,8 @@ export interface NetworkOptions {
   readonly tokenLifeMs?: number
   /** How long a payment may run at most, in milliseconds. A restored wallet waits as long. */
   readonly paymentMs?: number
+  /** The daily budget of each certificate (E8). */
+  readonly clientBytesPerDay?: number | undefined
 }
 
 /** One party of the network with its certificate, and its key unless it keeps that to itself. */
@@ -194,14 +196,15 @@ async function createIdentity(options: NetworkOptions): Promise<NetworkIdentity>
     ...banks.map(party => ({ party, tokenValue: options.tokenValue ?? 1n })),
     ...[...founders, ...clientAuditors].map(party => ({ party, tokenValue: 0n })),
   ]
-  const { timeoutMs, tokenLifeMs, paymentMs } = options
+  const { timeoutMs, tokenLifeMs, paymentMs, clientBytesPerDay = defaultLimits.clientBytesPerDay } = options
   const timing = {
     ...localTiming(validators.length),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(tokenLifeMs === undefined ? {} : { settlementMs: tokenLifeMs }),
     ...(paymentMs === undefined ? {} : { paymentMs }),
   }
-  const genesis = genesisOf(authority, validators, members, { name: 'local', time: now, timing, limits: defaultLimits })
+  const settings = { name: 'local', time: now, timing, limits: { ...defaultLimits, clientBytesPerDay } }
+  const genesis = genesisOf(authority, validators, members, settings)
   return { genesis, authority, validators, banks, auditors, clientAuditors, vendors }
 }
 

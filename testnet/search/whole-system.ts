@@ -6,6 +6,7 @@ import { type PlantedBug, patchesOf, plant } from './bugs/change.ts'
 import { checkWhole } from './checks/index.ts'
 import { drawExperiment } from './draw-experiment.ts'
 import { plantedBugs } from './planted-bugs.ts'
+import { shortDays } from './spent-budgets.ts'
 
 export interface WholeResult {
   readonly seed: number
@@ -43,7 +44,7 @@ export async function runChecked(
 ): Promise<WholeResult> {
   const { runSimulated } = await loadSimulated<typeof import('../simulated/experiment.ts')>(
     'testnet/simulated/experiment.ts',
-    bug === undefined ? [] : patchesOf(plantedBugs),
+    [...(bug === undefined ? [] : patchesOf(plantedBugs)), ...(manifest.network.bytesPerDay ? shortDays : [])],
   )
   const reached = plant(bug)
   const { signal } = new AbortController()

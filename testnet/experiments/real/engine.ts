@@ -83,7 +83,7 @@ async function openNetwork(
   { folder, scratch, seed, progress, signal, adversaryCode = {} }: RealOptions,
   cleanups: Cleanup[],
 ): Promise<ChannelNetwork> {
-  const { validators, banks, auditors, timeout, tokenLife, paymentTime } = manifest.network
+  const { validators, banks, auditors, timeout, tokenLife, paymentTime, bytesPerDay } = manifest.network
   const dir = path.join(scratch, 'network')
   cleanups.push(async () => keepLogs(dir, path.join(folder, 'logs')))
   const vendors = numbered('vendor', manifest.load.vendors)
@@ -92,6 +92,7 @@ async function openNetwork(
     banks,
     auditors,
     paymentMs: paymentTime,
+    clientBytesPerDay: bytesPerDay,
     newcomers: newcomersOf(manifest),
     vendors,
     trustingVendors: trustingOf(vendors),

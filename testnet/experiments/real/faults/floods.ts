@@ -59,8 +59,10 @@ async function floodOfRecords({ field, random, recorder }: FaultContext, what: s
 }
 
 /** An admitted auditor asks the ledger to settle every channel that it sees, whatever the time. */
-async function floodOfClaims({ files }: Field): Promise<Flood> {
-  const { ledger, key, heading } = await openGenesisClient(files, floodClient)
+async function floodOfClaims(field: Field, signer = floodClient): Promise<Flood> {
+  const { ledger } = await openGenesisClient(field.files, floodClient)
+  const keyFile = field.parties.includes(signer) ? field.actor(signer).keyFile : undefined
+  const { key, heading } = genesisSigner(field.files, signer, keyFile)
   const channels: Digest[] = []
   const follow = async (): Promise<void> => {
     for await (const { answers } of ledger.follow(1, ['channelOpen'], new AbortController().signal))
@@ -153,17 +155,17 @@ function validatorAddresses(field: Field): { host: string; port: number }[] {
   })
 }
 
-async function openFlood(context: FaultContext, by: string, what: string): Promise<Flood> {
+async function openFlood(context: FaultContext, by: string, what: string, signer?: string): Promise<Flood> {
   const { field, network } = context
-  if (by === 'auditor') return what === 'claims' ? floodOfClaims(field) : floodOfRecords(context, what)
+  if (by === 'auditor') return what === 'claims' ? floodOfClaims(field, signer) : floodOfRecords(context, what)
   if (by === 'user') return floodOfRequests(field, await openUser(network, 'flooding-user', 1n))
   if (what === 'requests') return floodOfRequests(field)
   return what === 'identities' ? floodOfIdentities(field) : floodOfConnections(validatorAddresses(field))
 }
 
-export const flood: Begin<'flood'> = async (context, { by, what = floodsBy[by][0], perSecond }) => {
+export const flood: Begin<'flood'> = async (context, { by, what = floodsBy[by][0], perSecond, signer }) => {
   const { signal } = context
-  const opened = await openFlood(context, by, what)
+  const opened = await openFlood(context, by, what, signer)
   const stop = new AbortController()
   const ended = AbortSignal.any([stop.signal, signal])
   let sent = 0
