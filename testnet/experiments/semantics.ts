@@ -190,7 +190,8 @@ function misbehavioursOf({ network, phases }: Manifest): Flaw[] {
     const path = ['network', 'byzantine', node]
     if ((name === undefined) === (file === undefined))
       return [{ path, message: 'is no adversary', hint: 'write the name of one, or "file: ./mine.ts"' }]
-    const [unknown] = name === undefined ? [] : Object.keys(options)
+    const [unknown] =
+      name === undefined ? [] : Object.keys(options).filter(key => name !== 'lying-peer' || key !== 'lags')
     if (unknown !== undefined)
       return [{ path: [...path, unknown], isKey: true, message: `is nothing that ${name} knows`, hint: 'leave it out' }]
     if (from === undefined) return []

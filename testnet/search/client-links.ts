@@ -11,6 +11,9 @@ export const clientLinksFrom = 4_000_000
 const aloneMs = 14_000
 const mixedMs = 4_000
 
+const validatorsOf = ({ network }: Manifest): string[] =>
+  Array.from({ length: network.validators }, (_, index) => `v${index + 1}`)
+
 /** Cuts, breaks or delays a client's links to some of these validators. */
 function drawBadLinks(random: Random, client: string, validators: readonly string[], faultsMs: number): Fault {
   const links = { nodes: [client], peers: random.shuffle(validators).slice(random.below(validators.length)) }
@@ -32,7 +35,7 @@ export function withClientLinks(seed: number, manifest: Manifest): Manifest {
   if (seed < clientLinksFrom || isSlowRun(manifest)) return manifest
   const random = new Random(seed).fork(92)
   const { network, load, phases, faults } = manifest
-  const validators = Array.from({ length: network.validators }, (_, index) => `v${index + 1}`)
+  const validators = validatorsOf(manifest)
   const spared = random.pick(validators.filter(name => !(name in network.byzantine)))
   const others = validators.filter(name => name !== spared)
   const clients = [
@@ -53,4 +56,33 @@ export function withClientLinks(seed: number, manifest: Manifest): Manifest {
     { at: random.below(mixedMs), lasts: 60, every: undefined, action: 'kill', nodes: [random.pick(clients)] },
   ]
   return { ...manifest, phases: longer, faults: [...faults, ...links, ...more] }
+}
+
+/** From this seed on, schedules have `withFeignedLag` in place of all drawn faults. */
+export const feignedLagFrom = 7_000_000
+
+/**
+ * Leaves a client with one honest validator and f that feign to be behind: it gets its own verdicts, but cannot follow
+ * the ledger. It starts again meanwhile, and cheats pay through both auditors.
+ */
+export function withFeignedLag(seed: number, plain: Manifest, liars: readonly string[]): Manifest {
+  if (isSlowRun(plain)) return plain
+  const random = new Random(seed).fork(95)
+  const { network, load, phases } = plain
+  const honest = validatorsOf(plain).filter(name => !liars.includes(name))
+  const byzantine = Object.fromEntries(liars.map(name => [name, { name: 'lying-peer', lags: true }]))
+  const nodes = [random.pick(['bank', 'auditor', 'auditor-2'])]
+  const action = random.pick(['kill', 'killAtBoundary', 'powerLoss'] as const)
+  const faults: Fault[] = [
+    { ...once, at: random.below(500), action: 'lostCalls', nodes, peers: random.shuffle(honest).slice(1), rate: 1 },
+    { at: random.between(2_000, 6_000), lasts: 60, every: undefined, action, nodes },
+  ]
+  const cheats = { ...load.cheats, doubleSpend: 0.2, altered: 0.2, forged: 0.2 }
+  return {
+    ...plain,
+    network: { ...network, auditors: 2, byzantine },
+    load: { ...load, users: 6, rate: 5, tokens: random.between(1, 2), probes: 0.5, blockSize: 2, cheats },
+    phases: { ...phases, faults: aloneMs },
+    faults,
+  }
 }

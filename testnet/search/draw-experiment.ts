@@ -4,7 +4,7 @@ import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
 import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
-import { withClientLinks } from './client-links.ts'
+import { feignedLagFrom, withClientLinks, withFeignedLag } from './client-links.ts'
 import { withOtherLoad } from './loads.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
 import { keyAndStoreFrom, once, withKeyAndStoreLost, withTwists } from './twists.ts'
@@ -80,6 +80,7 @@ export function drawExperiment(seed: number): Manifest {
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
+  if (seed >= feignedLagFrom) return withFeignedLag(seed, manifest, heavy)
   if (seed >= spentBudgetsFrom) return withSpentBudgets(seed, manifest)
   if (seed >= keyAndStoreFrom) return withKeyAndStoreLost(seed, manifest)
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]

@@ -25,6 +25,12 @@ const forgeriesOf = (record: Uint8Array | undefined): (Uint8Array | undefined)[]
   record?.subarray(0, -signatureBytes),
 ]
 
+/** Feigns to be far behind, so that a client does not catch up. It still confirms sequences, so that the client starts. */
+export const laggingReplies: ClientReply = honest => {
+  if (honest.type === 'status') return { ...honest, status: { ...honest.status, height: 0 } }
+  return honest.type === 'answer' || honest.type === 'followed' ? undefined : honest
+}
+
 /**
  * Returns a validator's false replies. A client asks a validator last once it has sent a false proof, so half of all
  * liars tell only lies that cannot be shown up.

@@ -14,12 +14,12 @@ import { beginFileIn, openNetwork } from '../folders.ts'
 import { colluding } from './colluding.ts'
 import { type AdversaryOptions, beginningLater, customAdversary } from './custom.ts'
 import { injectedOf } from './injected.ts'
-import { lyingReplies } from './replies.ts'
+import { laggingReplies, lyingReplies } from './replies.ts'
 
 export interface ByzantineOptions {
   /** One of ours by name, or the file with the built code of another one. */
   readonly adversary: string
-  /** Of one in a file. */
+  /** Of one in a file, or `lags` of a lying peer. */
   readonly options: AdversaryOptions
   /** Behaves well until the file is there that says so. */
   readonly later?: boolean
@@ -55,7 +55,8 @@ export async function runByzantine(
     return hasBegun
   }
   const injected = injectedOf(later ? beginningLater(wrap, begins) : wrap, seed, new Set(indices))
-  const lie = adversary === 'lying-peer' ? lyingReplies(new Random(seed)) : undefined
+  const lies = options.lags ? laggingReplies : lyingReplies(new Random(seed))
+  const lie = adversary === 'lying-peer' ? lies : undefined
   const reply: ClientReply | undefined = lie && (honest => (begins() ? lie(honest) : honest))
   await startNode(configFile, progress, (...core) => ({ ...injected(...core), reply }))
 }
