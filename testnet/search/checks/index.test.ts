@@ -164,6 +164,21 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
     'forged ones',
     isOver => [payment({ behaviour: 'forged', waited: true, outcome: isOver ? 'delivered' : 'declined' })],
   ],
+  [
+    'stays below W',
+    'after a payment has waited',
+    isOver => [blockOfAlice(1, { pending: isOver ? 1 : 0, gammaAfter: 9 }), blockOfAlice(2, {})],
+  ],
+  [
+    'every record is decided',
+    'one that never is',
+    isOver => [
+      healed,
+      ...[1, isOver ? 3_002 : 3_001].map(
+        (at): HistoryEvent => ({ type: 'invoke', at, call: at, client: 'probe-1', record: 'r', tokens: [] }),
+      ),
+    ],
+  ],
   ['nobody is blamed', 'by a charge', isOver => [alice, blockOfAlice(1, { gammaAfter: isOver ? 1 : 0 })]],
   [
     'nobody is blamed',
