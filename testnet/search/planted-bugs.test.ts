@@ -8,6 +8,7 @@ import { manifestSchema } from '../experiments/manifest.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import { noBug, plantedBugNamed, plantedBugs } from './planted-bugs.ts'
+import { shortDays } from './spent-budgets.ts'
 import { runChecked, runWholeSchedule } from './whole-system.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -40,6 +41,10 @@ test.for([
     expect([error, stdout.match(/.*error TS(2304|2339|2551|2552|5\d{3}|18003):.*/g)]).toEqual([undefined, null])
   }),
 )
+
+test.for(shortDays)('the day of a budget can be shortened in $file', ({ file, find }) => {
+  expect(fs.readFileSync(join(root, file), 'utf8').split(find)).toHaveLength(2)
+})
 
 interface Case {
   readonly bug: string
