@@ -90,21 +90,18 @@ it('a client whose record spends its budget has the next one decided as soon as 
 })
 
 it.each([
-  [defaultLimits.clientBytesPerDay, 'take', 'close', true],
-  [defaultLimits.clientBytesPerDay, 'take', 'publication', false],
-  [defaultLimits.clientBytesPerDay, 'takeProposed', 'close', false],
-  [10 * limits.poolBytesPerClient, 'take', 'close', false],
+  [defaultLimits.clientBytesPerDay, 'take', 1, true],
+  [defaultLimits.clientBytesPerDay, 'take', 2, false],
+  [defaultLimits.clientBytesPerDay, 'takeProposed', 1, false],
+  [10 * limits.poolBytesPerClient, 'take', 1, false],
 ] as const)(
-  'with a budget of %i, %s gives a %s its space for good: %s',
-  async (clientBytesPerDay, way, kind, isLasting) => {
+  'with a budget of %i, %s gives a publication of %i its space for good: %s',
+  async (clientBytesPerDay, way, tokens, isLasting) => {
     const content = await genesisContent(4)
     const ledger = await TestLedger.open(createGenesis({ ...content, limits: { ...defaultLimits, clientBytesPerDay } }))
     const { home, executor, mempool } = ledger
     const ports = { write: vi.fn(), forget: vi.fn(), push: vi.fn(), blocks: vi.fn(), failed: vi.fn() }
-    const publication = ledger.publication(1)
-    const ofClose = { kind: 'channelClose', channel: zeroDigest, nonce: 0, claim: { form: 'settle' } } as const
-    const close = signRecord({ ...publication.record, ...ofClose, ...unnumbered }, keyOf('bank'))
-    const { bytes, digest } = { publication, close }[kind]
+    const { bytes, digest } = ledger.publication(tokens)
     executor.execute(createBlock(home.tip.block.header, [digest]))
     new Admission({ ...home, executor, mempool, now: Date.now, leads: () => true, ...ports })[way](bytes)
     expect(ports.write.mock.calls[0]![0][0]).toMatchObject({ value: bytes, isLasting })

@@ -17,7 +17,12 @@ import {
 import { createSignatureCheck } from '../checked-signatures.ts'
 import { ofStore } from '../faults.ts'
 import { checkForm } from '../ledger/form.ts'
-import { type ChainStore, forgottenRecordOperations, heldRecordOperations } from '../replica/chain-store.ts'
+import {
+  type ChainStore,
+  canBeAbridged,
+  forgottenRecordOperations,
+  heldRecordOperations,
+} from '../replica/chain-store.ts'
 import type { Executor } from '../replica/executor.ts'
 import type { WriteOp } from '../storage/database.ts'
 import { pendingRecordKey } from '../storage/keys.ts'
@@ -130,8 +135,7 @@ export class Admission {
         hint: 'wait for verdicts before submitting more',
       })
     // a publication is stored again without its hashes once it is final
-    const isLasting =
-      signed.record.kind !== 'publication' && !isProposedOnly && this.#hasAmpleBudget(signed.record.signer)
+    const isLasting = !canBeAbridged(signed) && !isProposedOnly && this.#hasAmpleBudget(signed.record.signer)
     this.#ports.write(heldRecordOperations(digest, signed.bytes, isProposedOnly, isLasting))
     if (!isProposedOnly) this.#admit(mempool.get(digest)!.signed)
     this.#ports.push(...executor.recordArrived(signed))

@@ -72,7 +72,7 @@ async function published(tokens: number, changed: Partial<Publication> = {}) {
   return { ...(await ledger.restart()).home, signed }
 }
 
-it.each([1, 128, 300])('stores the hashes of %i published tokens once, and returns the signed record', async tokens => {
+it.each([2, 128, 300])('stores the hashes of %i published tokens once, and returns the signed record', async tokens => {
   for (const changed of [{}, { sealedOrders: new Uint8Array(0) }, { sealedOrders: Uint8Array.of(7) }]) {
     const { chain, database, signed } = await published(tokens, changed)
     expect(database.get(recordKey(signed.digest))!.length).toBeLessThan(256)

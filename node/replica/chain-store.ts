@@ -14,7 +14,7 @@ import {
   recordContent,
   type SignedRecord,
 } from '../../proto/records.ts'
-import { decodeRecordVerdict, type RecordVerdict } from '../../proto/verdict.ts'
+import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { ofStore } from '../faults.ts'
 import { tokensIn } from '../ledger/judgement.ts'
 import { writeValidLeaves } from '../ledger/leaf-writer.ts'
@@ -157,8 +157,9 @@ export function heldRecordOperations(
   ]
 }
 
-/** Returns whether a final record is stored by `abridgingOperation`: the state then holds its hashes. */
-export const isAbridged = ({ kind, refusal }: RecordVerdict): boolean => kind === 'publication' && !refusal
+/** Returns whether a record has hashes to leave out, once it is accepted and the state holds them. */
+export const canBeAbridged = (signed: SignedRecord): signed is SignedRecord<Publication> =>
+  signed.record.kind === 'publication' && signed.record.hashes.length > 32
 
 /** Returns the operation that stores a publication with only its first hash, so that it can still be decoded. */
 export function abridgingOperation({ digest, record, signature }: SignedRecord<Publication>): WriteOp {

@@ -9,7 +9,7 @@ import type { Finality } from '../../proto/finality.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { appendToHistory, type History, historyLeaf, historyRoot } from '../../proto/history.ts'
-import { countedBytes, decodeRecord, type Publication, type SignedRecord } from '../../proto/records.ts'
+import { countedBytes, decodeRecord, type SignedRecord } from '../../proto/records.ts'
 import { decodeRecordVerdict, type RecordVerdict, recordLeafHash, type Verdict } from '../../proto/verdict.ts'
 import { ofStore } from '../faults.ts'
 import type { NumberReuse } from '../ledger/admission.ts'
@@ -25,8 +25,8 @@ import { Branch, ledgerDraft } from './branch.ts'
 import {
   abridgingOperation,
   type ChainStore,
+  canBeAbridged,
   finalBlockOperations,
-  isAbridged,
   type StoredBlock,
 } from './chain-store.ts'
 
@@ -50,6 +50,8 @@ export interface FinalRecord {
   readonly answer: Answer
   readonly stored: StoredBlock
   readonly place: number
+  /** True if the commit itself stores the record, in a shorter form. */
+  readonly isAbridged: boolean
 }
 
 /** A commit: what to write, what to do afterwards, and which records became final. */
@@ -293,9 +295,10 @@ export class Executor {
       operations.push(...finalBlockOperations(stored, executed.result.answers, executed.history.completed))
       executed.result.answers.forEach((answer, place) => {
         const verdict = decodeRecordVerdict(answer.leaf)
-        records.push({ digest: answer.record, verdict, answer, stored, place })
-        if (isAbridged(verdict))
-          operations.push(abridgingOperation(executed.records[place] as SignedRecord<Publication>))
+        const signed = executed.records[place]!
+        const isAbridged = canBeAbridged(signed) && !verdict.refusal
+        if (isAbridged) operations.push(abridgingOperation(signed))
+        records.push({ digest: answer.record, verdict, answer, stored, place, isAbridged })
       })
       evidence.push(...executed.result.evidence)
       for (const verdict of Object.keys(verdicts) as Verdict[]) verdicts[verdict] += executed.result.verdicts[verdict]

@@ -12,7 +12,6 @@ import type { FetchResponse } from '../../proto/wire/validator-messages.ts'
 import { createSignatureCheck } from '../checked-signatures.ts'
 import { codeOf, isSendersFault } from '../faults.ts'
 import { checkForm } from '../ledger/form.ts'
-import { isAbridged } from '../replica/chain-store.ts'
 import type { Commit, Executor } from '../replica/executor.ts'
 import type { SignatureVerifier } from '../replica/signatures.ts'
 import type { WriteOp } from '../storage/database.ts'
@@ -199,7 +198,7 @@ export class BlockSync {
       await new Promise(resolve => setImmediate(resolve))
     }
     const commit = executor.commit(final, finality)
-    for (const { digest, verdict } of commit.records) if (isAbridged(verdict)) unstored.delete(digest)
+    for (const { digest, isAbridged } of commit.records) if (isAbridged) unstored.delete(digest)
     const operations = [...unstored].map(
       ([digest, value]): WriteOp => ({ type: 'put', key: recordKey(digest), value, isLasting: true }),
     )
