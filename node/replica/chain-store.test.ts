@@ -81,7 +81,7 @@ it.each([2, 128, 300])('stores the hashes of %i published tokens once, and retur
 })
 
 it('keeps a refused publication whole', async () => {
-  const { database, signed } = await published(300, { expiry: 1 })
+  const { database, signed } = await published(300, { value: 999n })
   expect(database.get(recordKey(signed.digest))).toEqual(signed.bytes)
 })
 

@@ -165,6 +165,18 @@ describe('catching up', () => {
     expect(follow).toHaveBeenCalledTimes(1)
   })
 
+  it.each([false, true])('stores the records of a run (held in memory before: %s)', async isHeld => {
+    const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+    // whole, abridged and refused
+    const records = [ahead.publication(1), ahead.publication(2), ahead.publication(2, { value: 999n })]
+    await ahead.extend(records)
+    await ahead.finalize()
+    if (isHeld) for (const signed of records) behind.mempool.add(signed, 'publications')
+    await catchUp(behind, ahead, [request => ahead.answer(request)])
+    const { chain } = (await behind.restart()).home
+    for (const { digest, bytes } of records) expect(chain.recordBytes(digest)).toEqual(bytes)
+  })
+
   it('keeps the signature that it has verified of a record that comes again with a false one', async () => {
     const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
     const signed = ahead.publication(2)
