@@ -262,6 +262,14 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
+      'a signer or a lag where it would do nothing',
+      'network: {byzantine: {v1: {name: silent, lags: true}}}\nfaults:\n  - flood: {by: auditor, signer: bank}',
+      [
+        '1:42 network.byzantine.v1.lags: is nothing that silent knows (leave it out)',
+        '3:34 faults[0].flood.signer: signs only claims (write "what: claims")',
+      ],
+    ],
+    [
       'a flood that its sender cannot send, and links of a lone validator',
       'network: {validators: 1}\nfaults:\n  - flood: {by: stranger, what: records}\n  - isolate: {nodes: v1}',
       [
