@@ -6,12 +6,14 @@ const lengthBytes = 2
 /** About the size of a page, so that slots and chunks run out together. */
 const bytesPerSlot = 256
 
+const slotsFor = (chunks: number): Float64Array => new Float64Array((2 * chunks * chunkBytes) / bytesPerSlot)
+
 export class PageCache {
   /** Pages, each after its length. A chunk is dropped and never reused, so what `get` has returned outlives it. */
   readonly #chunks: Buffer[] = []
   readonly #chunksMax: number
   /** Pairs of a page's number and its position. Pages whose numbers share a slot displace each other. */
-  readonly #slots: Float64Array
+  #slots = slotsFor(1)
   /** Positions of the oldest chunk and of the next page, in bytes of all chunks that there ever were. */
   #start = 0
   #end = 0
@@ -19,7 +21,6 @@ export class PageCache {
   /** @param bytesMax rounded up to whole chunks; the slots take a sixteenth more */
   constructor(bytesMax: number) {
     this.#chunksMax = Math.ceil(bytesMax / chunkBytes)
-    this.#slots = new Float64Array(2 * Math.ceil(bytesMax / bytesPerSlot))
   }
 
   /** Returns what was last set under a positive number, unless that is forgotten. The next `set` of that number may overwrite it. */
@@ -40,10 +41,19 @@ export class PageCache {
       earlier.set(page)
       return
     }
-    const slot = this.#slotOf(number)
     const fits = lengthBytes + page.length <= chunkBytes
+    const position = fits ? this.#append(page) : 0
+    const slot = this.#slotOf(number)
     this.#slots[slot] = fits ? number : 0
-    if (fits) this.#slots[slot + 1] = this.#append(page)
+    this.#slots[slot + 1] = position
+  }
+
+  /** Done only once the first chunk is full: a search creates thousands of caches that never get that far. */
+  #allocateAllSlots(): void {
+    const first = this.#slots
+    this.#slots = slotsFor(this.#chunksMax)
+    for (let slot = 0; slot < first.length; slot += 2)
+      if (first[slot]) this.#slots.set(first.subarray(slot, slot + 2), this.#slotOf(first[slot]!))
   }
 
   #slotOf(number: number): number {
@@ -56,6 +66,7 @@ export class PageCache {
     if (this.#end + lengthBytes + page.length > limit) {
       this.#chunks.push(Buffer.allocUnsafeSlow(chunkBytes))
       this.#end = limit
+      if (limit === chunkBytes) this.#allocateAllSlots()
     }
     if (this.#chunks.length > this.#chunksMax) {
       this.#chunks.shift()
