@@ -135,7 +135,13 @@ export class ChannelShopper {
         if (code !== 'already_settled')
           this.#denied(channel, code === 'channel_terms' ? this.#order.till : 'bank', code)
       },
-      () => this.#channels.goOn(channel),
+      () =>
+        this.#channels.goOn(channel).catch(error => {
+          // a revoked till will never serve it, but the channel is open and has to end
+          const certified = this.#channels.store.certified(channel)
+          if (certified && toMupibError(error).code === 'certificate_dead') return certified
+          throw error
+        }),
     )
     return opened !== undefined
   }
