@@ -9,7 +9,7 @@ import type { DoubtedApprovals } from './doubted-approvals.ts'
 import type { BlockOf, DoubtedApproval, Settlement } from './money-store.ts'
 import type { Outbox } from './outbox.ts'
 import type { Paid } from './paid-transfers.ts'
-import { wholeShareOf } from './settlement.ts'
+import { exactShareOf, wholeShareOf } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import { bookedOf, signedOf, transactionsOf } from './store.ts'
 
@@ -156,7 +156,7 @@ export class FrozenTransfers {
 
 /** Returns whether a transfer gives a vendor its share of a payment, rounded up or down. Any other may be a thief's. */
 function isShare({ statement }: Paid, sale: Pick<Settlement, 'vendor' | 'worth'>, withholdingBp: number): boolean {
-  const excess = statement.amount * 10_000n - sale.worth * BigInt(10_000 - withholdingBp)
+  const excess = statement.amount * 10_000n - exactShareOf(sale.worth, withholdingBp)
   return toHex(statement.payee) === sale.vendor && statement.amount > 0n && -10_000n < excess && excess < 10_000n
 }
 

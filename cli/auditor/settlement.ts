@@ -12,6 +12,9 @@ export interface VendorTotals {
 
 export const emptyTotals: VendorTotals = { due: 0n, paid: 0n }
 
+/** Returns the vendor's share of a payment of this worth in minor units, in ten-thousandths of one. */
+export const exactShareOf = (worth: bigint, withholdingBp: number): bigint => worth * BigInt(10_000 - withholdingBp)
+
 /**
  * Adds a settled payment of this worth in minor units. Returns the `transfer` that it causes, perhaps 0. ρ is in
  * basis points.
@@ -21,7 +24,7 @@ export function settlePayment(
   worth: bigint,
   withholdingBp: number,
 ): { readonly totals: VendorTotals; readonly transfer: bigint } {
-  const total = due + worth * BigInt(10_000 - withholdingBp)
+  const total = due + exactShareOf(worth, withholdingBp)
   const transfer = total / 10_000n - paid
   return { totals: { due: total, paid: paid + transfer }, transfer }
 }
@@ -59,4 +62,4 @@ export function blockBooks(settled: readonly DecidedPayment[]): BlockBooks {
 
 /** Returns the whole minor units of a payment's worth that are its vendor's. `settlePayment` never transfers less. */
 export const wholeShareOf = (worth: bigint, withholdingBp: number): bigint =>
-  (worth * BigInt(10_000 - withholdingBp)) / 10_000n
+  exactShareOf(worth, withholdingBp) / 10_000n

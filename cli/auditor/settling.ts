@@ -16,6 +16,7 @@ import {
   blockBooks,
   type DecidedPayment,
   emptyTotals,
+  exactShareOf,
   settlePayment,
   type VendorTotals,
   wholeShareOf,
@@ -78,7 +79,7 @@ export class Settling {
     const { withholdingBp } = this.#context.home.own
     const vendor = toHex(taken.vendor)
     const { totals, transfer: amount } = settlePayment(this.#totals.get(vendor) ?? emptyTotals, worth, withholdingBp)
-    const due = worth * BigInt(10_000 - withholdingBp)
+    const due = exactShareOf(worth, withholdingBp)
     const transfer = amount > 0n ? this.#sign(payload, vendor, amount) : undefined
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
     return this.#put({ ...about, transfer }, totals, transfer !== undefined)
