@@ -7,11 +7,9 @@ import { writeAtomic, writeKeyFile } from '../../cli/shared/files.ts'
 import { checkFree } from '../../cli/shared/output-paths.ts'
 import { syncPath } from '../../node/storage/folders.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
-import { MupibError } from '../../proto/errors.ts'
 import { createGenesis, defaultLimits, type Genesis, type GenesisTiming, genesisToJson } from '../../proto/genesis.ts'
 import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
-import { limits } from '../../proto/limits.ts'
 import type { Role, TrustModel } from '../../proto/records.ts'
 import { lockName } from './folder-lock.ts'
 import {
@@ -97,13 +95,6 @@ const defaultAuditors: readonly string[] = ['auditor']
 const localWindowMs = 5_000
 
 const dayMs = 86_400_000
-
-/** Names v1, v2, … of a network's validators. Throws `usage` outside 1 to the limit. */
-export function validatorNames(count: number): string[] {
-  if (!Number.isInteger(count) || count < 1 || count > limits.validators)
-    throw new MupibError('usage', `${count} validators`, { hint: `from 1 to ${limits.validators}` })
-  return Array.from({ length: count }, (_, index) => `v${index + 1}`)
-}
 
 /**
  * Vendors that leave the bank's signatures to the ledger: every second one, in their order. With all of them careful, altered and forged tokens

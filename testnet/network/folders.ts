@@ -5,6 +5,7 @@ import { readJson, statOf, writeAtomic } from '../../cli/shared/files.ts'
 import { toJson } from '../../cli/shared/output.ts'
 import { type AdversaryName, isAdversaryName } from '../../consensus/adversaries/index.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
 import type { AdversaryOptions } from './byzantine/custom.ts'
 
@@ -295,4 +296,11 @@ export function actorNamed(network: NetworkFiles, name: string): Actor {
       hint: `there are: ${network.actors.map(candidate => candidate.name).join(', ')}`,
     })
   return actor
+}
+
+/** Names v1, v2, … of a network's validators. Throws `usage` outside 1 to the limit. */
+export function validatorNames(count: number): string[] {
+  if (!Number.isInteger(count) || count < 1 || count > limits.validators)
+    throw new MupibError('usage', `${count} validators`, { hint: `from 1 to ${limits.validators}` })
+  return Array.from({ length: count }, (_, index) => `v${index + 1}`)
 }

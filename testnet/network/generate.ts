@@ -8,16 +8,8 @@ import { checkFree } from '../../cli/shared/output-paths.ts'
 import { makeWhole } from '../../cli/shared/own-folders.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { defaultLimits, type GenesisLimits, genesisToJson } from '../../proto/genesis.ts'
-import {
-  actorConfig,
-  createAuthority,
-  genesisOf,
-  localTiming,
-  type Party,
-  validatorNames,
-  writeParty,
-} from './create.ts'
-import { checkNames, writeJson } from './folders.ts'
+import { actorConfig, createAuthority, genesisOf, localTiming, type Party, writeParty } from './create.ts'
+import { checkNames, validatorNames, writeJson } from './folders.ts'
 
 /** A member of the new network; without a public key, its key is made here. */
 export type Founder = Omit<Member, 'publicKey'> & { readonly publicKey?: Uint8Array }

@@ -10,7 +10,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { reapAbandoned } from '../shared/scratch.ts'
 import { openAccounts } from './accounts.ts'
 import { startLimitMs, stopNetwork } from './control.ts'
-import { createNetwork, leftByMaking, type NetworkOptions, validatorNames } from './create.ts'
+import { createNetwork, leftByMaking, type NetworkOptions } from './create.ts'
 import { lockFolder, lockName, type Unlock, wasLocked } from './folder-lock.ts'
 import {
   type Actor,
@@ -20,6 +20,7 @@ import {
   openNetwork,
   peersFileBehindRelay,
   portsFileOf,
+  validatorNames,
   writeJson,
 } from './folders.ts'
 import { keepPorts, readLinkPorts, renewPorts } from './ports.ts'

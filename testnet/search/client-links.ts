@@ -2,6 +2,7 @@
 // over before most of its timeouts.
 import { Random } from '../../consensus/random.ts'
 import type { Action, Fault, Manifest } from '../experiments/manifest.ts'
+import { validatorNames } from '../network/folders.ts'
 import { isSlowRun, once } from './twists.ts'
 
 /** From this seed on, schedules have these faults. */
@@ -10,9 +11,6 @@ export const clientLinksFrom = 4_000_000
 /** How long they last alone, and at least among others; in milliseconds. */
 const aloneMs = 14_000
 const mixedMs = 4_000
-
-const validatorsOf = ({ network }: Manifest): string[] =>
-  Array.from({ length: network.validators }, (_, index) => `v${index + 1}`)
 
 /** Cuts, breaks or delays a client's links to some of these validators. */
 function drawBadLinks(random: Random, client: string, validators: readonly string[], faultsMs: number): Fault {
@@ -35,7 +33,7 @@ export function withClientLinks(seed: number, manifest: Manifest): Manifest {
   if (seed < clientLinksFrom || isSlowRun(manifest)) return manifest
   const random = new Random(seed).fork(92)
   const { network, load, phases, faults } = manifest
-  const validators = validatorsOf(manifest)
+  const validators = validatorNames(network.validators)
   const spared = random.pick(validators.filter(name => !(name in network.byzantine)))
   const others = validators.filter(name => name !== spared)
   const clients = [
@@ -69,7 +67,7 @@ export function withFeignedLag(seed: number, plain: Manifest, liars: readonly st
   if (isSlowRun(plain)) return plain
   const random = new Random(seed).fork(95)
   const { network, load, phases } = plain
-  const honest = validatorsOf(plain).filter(name => !liars.includes(name))
+  const honest = validatorNames(network.validators).filter(name => !liars.includes(name))
   const byzantine = Object.fromEntries(liars.map(name => [name, { name: 'lying-peer', lags: true }]))
   const nodes = [random.pick(['bank', 'auditor', 'auditor-2'])]
   const action = random.pick(['kill', 'killAtBoundary', 'powerLoss'] as const)

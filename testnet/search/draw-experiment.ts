@@ -4,6 +4,7 @@ import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
 import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
+import { validatorNames } from '../network/folders.ts'
 import { feignedLagFrom, withClientLinks, withFeignedLag } from './client-links.ts'
 import { withOtherLoad } from './loads.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
@@ -45,7 +46,7 @@ export function drawExperiment(seed: number): Manifest {
   const count = random.pick([4, 4, 4, 4, 5, 7])
   const kind = drawKind(random, seed)
   const auditors = random.pick([1, 2])
-  const validators = Array.from({ length: count }, (_, index) => `v${index + 1}`)
+  const validators = validatorNames(count)
   const heavy = random.shuffle(validators).slice(0, faultsTolerated(count))
   const isLying = !kind.isSlow && random.chance(0.35)
   const services = ['bank', 'auditor', ...(auditors > 1 ? ['auditor-2'] : [])]

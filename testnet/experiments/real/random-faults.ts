@@ -1,4 +1,6 @@
 // Network faults drawn from a seed, one after the other, none of them such that the network could not go on afterwards.
+
+import { validatorNames } from '../../network/folders.ts'
 import type { SeededRandom } from '../../shared/random.ts'
 import type { Action, Fault } from '../manifest.ts'
 
@@ -38,7 +40,7 @@ function drawAction(validators: readonly string[], random: SeededRandom): Action
 
 /** Faults that fill a phase of this length. */
 export function randomNetworkFaults(validators: number, phaseMs: number, random: SeededRandom): Fault[] {
-  const names = Array.from({ length: validators }, (_, index) => `v${index + 1}`)
+  const names = validatorNames(validators)
   const faults: Fault[] = []
   for (let at = random.integer(quietMs.least, quietMs.most); at < phaseMs; ) {
     const action = drawAction(names, random)
