@@ -61,8 +61,7 @@ async function setUp(): Promise<Setting> {
   return { net, evil, honest, decide }
 }
 
-const noise = (length: number, seed = 7): Uint8Array =>
-  Uint8Array.from({ length }, (_, index) => (index * 97 + seed * 31) & 0xff)
+const noise = (length: number, seed = 7): Uint8Array => new Uint8Array(length).map((_, index) => index * 97 + seed * 31)
 
 const forged = (
   network: Digest,
@@ -317,7 +316,7 @@ describe('records that only a proposal brings', () => {
 
   it('are not passed on with a false signature', async () => {
     const setting = await setUp()
-    const { evil, net, honest } = setting
+    const { evil, net } = setting
     await until(() => evil.gossip.subscribers('publications').length === 3)
     const { signed } = new Hand(net, 'mallory-bank').publication(1, 'ann')
     await propose(setting, [signed], sha256Hex(noise(9)))
@@ -327,7 +326,8 @@ describe('records that only a proposal brings', () => {
       bad[bad.length - 40]! ^= change
       evil.gossip.publish('publications', bad)
     }
-    await until(() => honest.every(validator => !evil.host.isConnected(validator.peerId)))
+    const tolerant = evil.toleratedBy()
+    await until(() => tolerant.size === 0)
   })
 
   it('leave with their block although a proposal for a later view names them', async () => {
@@ -364,7 +364,7 @@ describe('records that only a proposal brings', () => {
 describe('announcements and gossip', () => {
   it('of records that never come, or come wrong, are answered by no growth and by penalties', async () => {
     const setting = await setUp()
-    const { evil, honest, decide, net } = setting
+    const { evil, decide, net } = setting
     const digests = Array.from({ length: limits.announceDigests }, (_, index) => sha256Hex(noise(8, index)))
     evil.answer = () => 'silence'
     for (let count = 0; count < 50; count++) evil.tellAll({ type: 'announcement', digests })
@@ -386,7 +386,8 @@ describe('announcements and gossip', () => {
     evil.answer = request =>
       request.type === 'records' ? { type: 'records', records: answers[turn++ % answers.length]! } : noise(5_000)
     let count = 0
-    while (honest.some(validator => evil.host.isConnected(validator.peerId))) {
+    const tolerant = evil.toleratedBy()
+    while (tolerant.size > 0) {
       evil.tellAll({ type: 'announcement', digests: [sha256Hex(noise(9, count++))] })
       await new Promise(resolve => setImmediate(resolve))
     }
@@ -396,7 +397,7 @@ describe('announcements and gossip', () => {
 
   it('that are garbage or falsely signed are not passed on, and cut their sender off', async () => {
     const setting = await setUp()
-    const { evil, honest, decide, net } = setting
+    const { evil, decide, net } = setting
     await until(
       () => evil.gossip.subscribers('blocks').length === 3 && evil.gossip.subscribers('publications').length === 3,
     )
@@ -407,7 +408,8 @@ describe('announcements and gossip', () => {
       bad[bad.length - 1]! ^= topic.length
       evil.gossip.publish(topic, bad)
     }
-    await until(() => honest.every(validator => !evil.host.isConnected(validator.peerId)))
+    const tolerant = evil.toleratedBy()
+    await until(() => tolerant.size === 0)
     await decide()
     await net.pending(0, [0, 1, 2])
   })

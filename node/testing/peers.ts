@@ -1,5 +1,6 @@
 // Peers for tests that hold an admitted key and say whatever a test wants: a client on a raw session, or a validator
 // on links, fetches and gossip.
+
 import {
   type Ballot,
   type Block,
@@ -31,6 +32,7 @@ import { createRequests, type Requests } from '../p2p/requests.ts'
 import { type ClientSession, openSession } from '../p2p/sessions.ts'
 import { topics } from '../sync/announcements.ts'
 import type { RunningValidator } from '../validator.ts'
+import { withResolvers } from '../with-resolvers.ts'
 import { keyOf, type TestNetwork } from './network.ts'
 import { until } from './waiting.ts'
 
@@ -113,6 +115,7 @@ export class RawClient {
 
 /** A validator's answer to a fetch: a value, raw bytes, or none at all. */
 export type Answer = FetchResponse | Uint8Array | 'silence'
+type Answering = (request: FetchRequest, from: string) => Answer
 
 const nothing = (request: FetchRequest): FetchResponse => {
   switch (request.type) {
@@ -148,8 +151,8 @@ export class EvilValidator {
   /** Frames that came over links, with the sender's peer id. */
   readonly heard: { readonly from: string; readonly frame: ConsensusFrame }[] = []
   readonly asked: FetchRequest[] = []
-  /** Returns its answer to a fetch. */
-  answer: (request: FetchRequest, from: string) => Answer = nothing
+  #answer: Answering = nothing
+  #changed = withResolvers()
 
   readonly #redialer: Redialer
   readonly #linksLost: ReadonlyMap<string, number>
@@ -187,8 +190,7 @@ export class EvilValidator {
       onRequest: async (from, bytes) => {
         const request = decodeFetchRequest(bytes)
         evil?.asked.push(request)
-        const answer = evil?.answer(request, from) ?? nothing(request)
-        if (answer === 'silence') return new Promise(() => {})
+        const answer = evil ? await evil.#answerTo(request, from) : nothing(request)
         return answer instanceof Uint8Array ? answer : encodeFetchResponse(answer)
       },
     })
@@ -206,6 +208,25 @@ export class EvilValidator {
       await links.stop()
     })
     return evil
+  }
+
+  /** Sets its answers to fetches, also to those that it was silent on: a few of them would keep it from reading any more. */
+  set answer(answering: Answering) {
+    this.#answer = answering
+    this.#changed.resolve()
+    this.#changed = withResolvers()
+  }
+
+  async #answerTo(request: FetchRequest, from: string): Promise<Exclude<Answer, 'silence'>> {
+    const answer = this.#answer(request, from)
+    return answer === 'silence' ? this.#changed.promise.then(() => this.#answerTo(request, from)) : answer
+  }
+
+  /** Returns the validators that have not disconnected it since this call. Each lets it back in after a while. */
+  toleratedBy(): ReadonlySet<string> {
+    const tolerant = new Set(this.#net.running().map(({ peerId }) => peerId))
+    this.host.onPeers({ onConnect: () => {}, onDisconnect: peerId => tolerant.delete(peerId) })
+    return tolerant
   }
 
   /** Reconnects to a restarted validator, which has another address. */
