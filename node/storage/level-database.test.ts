@@ -81,13 +81,17 @@ describe('opening', () => {
       await database.close()
     }))
 
-  test('a newer format is refused', () =>
+  test.for([
+    [4, 'store_newer'],
+    [0, 'store_corrupt'],
+  ] as const)('format %i is refused as %s', ([format, code]) =>
     withTempFolder(async folder => {
       await makeStore(folder, 1)
       const key = metaKey('format')
-      await tamper(folder, level => level.put(key, toStored(key, Uint8Array.of(4))))
-      await expect(open(folder)).rejects.toThrow(withCode('store_newer'))
-    }))
+      await tamper(folder, level => level.put(key, toStored(key, Uint8Array.of(format))))
+      await expect(open(folder)).rejects.toThrow(withCode(code))
+    }),
+  )
 
   test('a store that lost its identity is refused, not made anew', () =>
     withTempFolder(async folder => {

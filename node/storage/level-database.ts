@@ -279,6 +279,7 @@ class LevelStore implements LevelDatabase {
       }
       return this.write([{ type: 'put', key: genesisKey, value: genesisHash }], { sync: true })
     }
+    if (format[0] === 0) throw new CorruptionError('store is damaged: its format is 0')
     // One byte in this and every later format, so that each version can read it in any other's store.
     if (format.length !== 1 || format[0]! > newestFormat) {
       throw new MupibError(
