@@ -35,3 +35,12 @@ it('forgets the oldest pages when it is full, but not because one changes often'
   cache.set(3, Buffer.alloc(1))
   expect(kept()).toEqual([2, 3])
 })
+
+it('takes little memory while it has few pages, however many it may keep', () => {
+  const before = process.memoryUsage().arrayBuffers
+  // far more than a collection can free meanwhile, and untouched, so a failure costs no real memory either
+  const cache = new PageCache(2 ** 34)
+  cache.set(1, Buffer.alloc(1))
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(2 * chunkBytes)
+  expect(cache.get(1)).toHaveLength(1)
+})
