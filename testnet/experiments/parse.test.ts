@@ -270,6 +270,11 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
+      'a word that would switch a lag on',
+      'network: {byzantine: {v1: {name: lying-peer, lags: no}}}',
+      ['1:52 network.byzantine.v1.lags: is no switch (write true or false)'],
+    ],
+    [
       'a flood that its sender cannot send, and links of a lone validator',
       'network: {validators: 1}\nfaults:\n  - flood: {by: stranger, what: records}\n  - isolate: {nodes: v1}',
       [

@@ -194,6 +194,8 @@ function misbehavioursOf({ network, phases }: Manifest): Flaw[] {
       name === undefined ? [] : Object.keys(options).filter(key => name !== 'lying-peer' || key !== 'lags')
     if (unknown !== undefined)
       return [{ path: [...path, unknown], isKey: true, message: `is nothing that ${name} knows`, hint: 'leave it out' }]
+    if (name !== undefined && typeof (options.lags ?? false) !== 'boolean')
+      return [{ path: [...path, 'lags'], message: 'is no switch', hint: 'write true or false' }]
     if (from === undefined) return []
     if (name === 'twin')
       return [{ path: [...path, 'from'], message: 'twins are two from the start', hint: 'leave it out' }]
