@@ -60,7 +60,7 @@ export function openChannel(
   options: OpeningOptions | { readonly channel: Digest },
 ): Promise<ClientChannelShown> {
   return withChannels(whose, async channels =>
-    'channel' in options ? channels.goOn(await channels.named(options.channel)) : channels.open(options),
+    'channel' in options ? channels.resume(await channels.named(options.channel)) : channels.open(options),
   )
 }
 

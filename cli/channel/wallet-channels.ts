@@ -153,12 +153,7 @@ export class WalletChannels {
         .catch(naming(toHex(publicKey), name))
     } catch (error) {
       const { code, message, hint, fields } = toMupibError(error)
-      if (!isOutcomeUnknown(code) && this.store.certified(channel))
-        // only the vendor's word, which may advise to repeat the command
-        throw new MupibError('refused', `the bank holds the money, but ${name} does not serve the channel (${code})`, {
-          hint: `mupib channel open --channel ${channel} tries again, and "close --alone" ends it`,
-          cause: error,
-        })
+      if (!isOutcomeUnknown(code) && this.store.certified(channel)) throw this.#unserved(channel, error)
       if (neverOpened.includes(code) && !this.store.certified(channel)) await this.store.drop(channel)
       if (!isOutcomeUnknown(code)) throw error
       // the same command again would open a second channel
@@ -169,6 +164,24 @@ export class WalletChannels {
         cause: error,
       })
     }
+  }
+
+  /** As `goOn`, but says where the money is if the vendor refuses an open channel. */
+  resume(channel: Digest): Promise<ClientChannelShown> {
+    return this.goOn(channel).catch(error => {
+      const { code } = toMupibError(error)
+      const isOpen = code !== 'already_settled' && this.store.certified(channel)?.status.state === 'open'
+      throw isOpen && !isOutcomeUnknown(code) ? this.#unserved(channel, error) : error
+    })
+  }
+
+  /** Replaces the vendor's own word, which may advise to open another channel. */
+  #unserved(channel: Digest, cause: unknown): MupibError {
+    const why = `${this.#stored(channel).place.name} does not serve the channel (${toMupibError(cause).code})`
+    return new MupibError('refused', `the bank holds the money, but ${why}`, {
+      hint: `mupib channel open --channel ${channel} tries again, and "close --alone" ends it`,
+      cause,
+    })
   }
 
   /**

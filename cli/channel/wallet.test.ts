@@ -405,7 +405,10 @@ describe('a channel of a wallet', () => {
   it('stays in the wallet if the vendor refuses it after the bank has taken the money', async () => {
     const pair = await Pair.start()
     vi.spyOn(pair.till.channels!, 'show').mockRejectedValue(new MupibError('insufficient_funds', 'nothing was taken'))
-    await expect(pair.open(100)).rejects.toThrow('the bank holds the money, but kiosk does not serve the channel')
+    const unserved = 'the bank holds the money, but kiosk does not serve the channel'
+    await expect(pair.open(100)).rejects.toThrow(unserved)
+    const { channel } = (await showChannels(pair.whose))[0]!
+    await expect(openChannel(pair.whose, { channel })).rejects.toThrow(unserved)
     await closeChannel(pair.whose, undefined, { alone: true, wait: true })
     expect(await pair.balances()).toEqual({ client: money, vendor: 0n, escrow: 0n })
   })
