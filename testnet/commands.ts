@@ -42,7 +42,7 @@ function reportText(report: NetworkReport & { readonly console?: string }): stri
     ['bank', report.bank?.http],
     ...[...(report.auditors ?? []), ...(report.vendors ?? [])].map(({ name, http }) => [name, http] as const),
     ['directory', report.dir],
-    ['in the browser', report.console ?? `mupib testnet console --dir ${report.dir}`],
+    ['in the browser', report.console ?? 'mupib testnet console'],
   ])}`
 }
 

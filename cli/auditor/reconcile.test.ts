@@ -46,6 +46,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   run('bank', serviceNamed(path.join(dir, 'services.json'), 'bank', 'bank').base)
   run('vendors/kiosk', url)
   const output: Output = {
+    advise: text => text,
     ...{ dir, json: true, quiet: true, yes: true },
     result: () => {},
     item: () => {},

@@ -762,7 +762,9 @@ it('tells its operator of a frozen transfer, and pays it when told to', async ()
   const http = await world.serveAuditor(auditor)
   writeRunFile(path.join(dir, 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
   const typed = async (...words: string[]) => (await run('auditor', ...words, '--no-json', '--dir', dir)).output
-  expect(await typed('status')).toMatch(/^open transfers +1 \(.*1 frozen: see "mupib auditor frozen list"\)$/m)
+  expect(await typed('status')).toMatch(
+    /^open transfers +1 \(.*1 frozen: see "mupib auditor frozen list --dir \S+"\)$/m,
+  )
   expect(await typed('frozen', 'list')).toMatch(new RegExp(`^${digest} +vendor-1 +10 +2 +yes$`, 'm'))
   const flush = async () => (await run('auditor', 'flush', '--dir', dir)).exitCode
   expect(await flush()).toBe(1)

@@ -14,7 +14,6 @@ import { groupFromJson } from '../shared/payment.ts'
 import { decideBlock, identify } from '../testing/bank.ts'
 import { payWith, userKey, writeHome } from '../testing/homes.ts'
 import { run as runHere } from '../testing/in-process.ts'
-import { mupib } from '../testing/programs.ts'
 import { certificateOf } from './arguments.ts'
 import * as lazy from './lazy.ts'
 
@@ -34,7 +33,7 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
   await write('vendors/twin', 'vendor')
   await write('auditor', 'auditor', keyOf('auditor'))
   const run = async <T>(...args: string[]): Promise<T> => {
-    const { output, errors, exitCode } = await mupib('bank', ...args, '--dir', net.dir, '--quiet')
+    const { output, errors, exitCode } = await runHere('bank', ...args, '--dir', net.dir, '--quiet')
     expect([exitCode, exitCode === 0 ? '' : errors]).toEqual([0, ''])
     return (args.includes('--csv') ? output : JSON.parse(output)) as T
   }
@@ -48,7 +47,7 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     for (const wrong of ['twin', 'nobody', '../users/alice'])
       expect(() => certificateOf(net.dir, wrong)).toThrow(expect.objectContaining({ code: 'bad_input' }))
     expect(await run('open', path.join(net.dir, 'auditor', 'certificate.pem'))).toMatchObject({ role: 'auditor' })
-    expect((await mupib('bank', 'deposit', 'alice', '1.50', '--dir', net.dir)).errors).toContain('not an amount')
+    expect((await runHere('bank', 'deposit', 'alice', '1.50', '--dir', net.dir)).errors).toContain('not an amount')
     expect(await run('deposit', 'alice', '50', '--reference', 'cash')).toMatchObject({ balance: '50' })
     const issued = await run<{ tokens: { group: unknown; index: number; signature: string }[] }>(
       'issue',
@@ -72,13 +71,15 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     const { certificate } = await identify(net, 'user', 'bob', userKey('new'), [toHex(former.publicKey)])
     fs.writeFileSync(path.join(net.dir, 'new.pem'), certificateToPem(certificate))
     await run('deposit', 'bob', '1', '--reference', 'repeated later')
-    const early = await mupib('bank', 'deposit', path.join(net.dir, 'new.pem'), '1', '--dir', net.dir)
-    expect(early.errors).toMatch(/no_account.*new\.pem has no account.*bank open \S*new\.pem/)
+    const early = await runHere('bank', 'deposit', path.join(net.dir, 'new.pem'), '1', '--dir', net.dir)
+    expect(early.errors).toMatch(/no_account.*new\.pem has no account.*bank open --dir \S+ \S*new\.pem/)
     const { key } = await run<{ key: string }>('open', path.join(net.dir, 'new.pem'))
     await run('deposit', 'bob', '1', '--reference', 'repeated later')
     expect(await run('deposit', 'bob', '7')).toMatchObject({ key, balance: '8' })
     expect(await run('debit', 'bob', '5')).toMatchObject({ key, balance: '3' })
-    expect((await mupib('bank', 'issue', 'bob', '--count', '1', '--dir', net.dir)).errors).toContain('certificate_dead')
+    expect((await runHere('bank', 'issue', 'bob', '--count', '1', '--dir', net.dir)).errors).toContain(
+      'certificate_dead',
+    )
     fs.rmSync(path.join(net.dir, 'users', 'bob'), { recursive: true })
     expect(await run('statement', 'bob')).toEqual(await run('statement', key))
     child.kill('SIGTERM')
@@ -91,7 +92,7 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
       own: { cash: '-53', tokens: '0', expired: '0' },
       check: { sum: '0', holds: true },
     })
-    const { output } = await mupib('bank', 'accounts', '--dir', net.dir, '--quiet', '--no-json')
+    const { output } = await runHere('bank', 'accounts', '--dir', net.dir, '--quiet', '--no-json')
     expect(output.split('\n').map(line => line.split(/ {2,}/).slice(0, 3))).toEqual(
       expect.arrayContaining([
         ['name', 'role', 'balance'],

@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { readValidatorConfig } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { quoted } from '../shared/advice.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { statOf } from '../shared/files.ts'
 import { firstAnswer } from '../shared/first-answer.ts'
@@ -63,7 +64,8 @@ export function addressesOf({ dir, http, config, nodes }: Asked): readonly strin
       'unreachable',
       config === undefined ? `no validator of ${dir} runs` : 'this validator does not run',
       {
-        hint: config === undefined ? 'mupib testnet up starts a network' : `mupib node start --config ${config}`,
+        hint:
+          config === undefined ? 'mupib testnet up starts a network' : `mupib node start --config ${quoted(config)}`,
       },
     )
   return running.map(run => run.http)

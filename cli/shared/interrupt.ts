@@ -4,7 +4,7 @@ import { closeSync, fstatSync, writeFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { MupibError } from '../../proto/errors.ts'
 import { errorText, isOutcomeUnknown, toMupibError } from './errors.ts'
-import { forUser, type Output } from './output.ts'
+import type { Output } from './output.ts'
 
 /** An event of our own on `process`, beside the signals. */
 const outputLost = 'mupib:outputLost'
@@ -75,7 +75,7 @@ export async function underWay<T>(output: Output, hint: () => string | undefined
   }
   const onSignal = (name: string): void => {
     release()
-    const told = forUser(hint() ?? '', output.user)
+    const told = output.advise(hint() ?? '')
     if (told)
       process.stderr.write(errorText(new MupibError('stopped', `interrupted by ${name}`, { hint: told }), output.json))
     process.kill(process.pid, name)

@@ -1,12 +1,12 @@
 // Text from other parties is shown, but never interpreted by the reader's terminal.
-import type { Command } from 'commander'
 import pino from 'pino'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { createLog } from '../../node/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { errorText } from './errors.ts'
 import { errorIn } from './http.ts'
-import { outputOf, pairs, table } from './output.ts'
+import { pairs, table } from './output.ts'
+import { Command, outputOf } from './program.ts'
 
 const item = 'tea\u001b[2J\r\n\u202egnp'
 const shown = 'tea\\u{1b}[2J\\u{d}\\u{a}\\u{202e}gnp'
@@ -26,7 +26,7 @@ it('does so in JSON, too, which means the same afterwards', () => {
   onTestFinished(() => void vi.restoreAllMocks())
   vi.spyOn(process.stdout, 'write').mockImplementation(write)
   vi.spyOn(pino, 'destination').mockReturnValue({ write } as never)
-  const output = outputOf({ optsWithGlobals: () => ({ json: true }) } as Command)
+  const output = outputOf(new Command().setOptionValue('json', true))
   output.result({ message }, String)
   output.item({ message }, String)
   createLog('info', 'kiosk').info({ message })

@@ -1,7 +1,5 @@
 // What commands print: results on stdout (tables on a terminal, JSON for scripts), progress on stderr.
-import type { Command } from 'commander'
 import { toHex } from '../../proto/bytes.ts'
-import { printableJson } from '../../proto/json.ts'
 
 /** Options that every command has. */
 export interface CommonOptions {
@@ -14,8 +12,8 @@ export interface CommonOptions {
 
 /** How a command talks to whoever started it. */
 export interface Output extends CommonOptions {
-  /** The wallet that was chosen with --user. */
-  readonly user?: string | undefined
+  /** Completes the commands that a text advises with the --dir and --user of this one. */
+  advise(text: string): string
   /** Prints the command's only result: `value` as JSON, or its `text` for people. */
   result<T>(value: T, text: (value: T) => string): void
   /** Prints one item of a stream, as a line of JSON or text. */
@@ -52,41 +50,7 @@ export const printable = (text: string): string => escaped(text, /(?!\n)[\p{Cc}\
 /** Does the same for text that must stay on its line. */
 export const printableLine = (text: string): string => escaped(text, /[\p{Cc}\p{Bidi_Control}]/gu)
 
-/** Reads a command's common options. JSON is the default if stdout is not a terminal. */
-export function outputOf(command: Command): Output {
-  const options = command.optsWithGlobals<Partial<CommonOptions> & { user?: string }>()
-  return createOutput({
-    dir: options.dir ?? defaultDir,
-    json: options.json ?? process.stdout.isTTY !== true,
-    quiet: options.quiet ?? false,
-    yes: options.yes ?? false,
-    user: options.user,
-  })
-}
-
 export const defaultDir = './.mupib'
-
-/** Adds --user to the wallet commands that a text advises. Its author does not know how the wallet was chosen. */
-export const forUser = (text: string, user: string | undefined): string =>
-  user === undefined
-    ? text
-    : text.replace(/mupib (user (?!create)|channel )\w+\b(?! \S+ --user)/g, command => `${command} --user ${user}`)
-
-function createOutput(options: CommonOptions & Pick<Output, 'user'>): Output {
-  return {
-    ...options,
-    result(value, text) {
-      const shown = options.json ? printableJson(toJson(value)) : printable(forUser(text(value), options.user))
-      if (shown !== '') process.stdout.write(shown.endsWith('\n') ? shown : `${shown}\n`)
-    },
-    item(value, text) {
-      process.stdout.write(`${options.json ? printableJson(toJson(value)) : printable(text(value))}\n`)
-    },
-    progress(text) {
-      if (!options.quiet) process.stderr.write(`${printable(text)}\n`)
-    },
-  }
-}
 
 export interface Column<T> {
   readonly head: string

@@ -1,7 +1,9 @@
 // Helpers for defining commands: examples in the help, actions with their output, numbers as arguments.
 import * as commander from 'commander'
 import { MupibError } from '../../proto/errors.ts'
-import { forUser, type Output, outputOf } from './output.ts'
+import { printableJson } from '../../proto/json.ts'
+import { completeAdvice } from './advice.ts'
+import { type CommonOptions, defaultDir, type Output, printable, toJson } from './output.ts'
 
 /** Commander's command, with what every one of ours has. */
 export class Command extends commander.Command {
@@ -25,11 +27,38 @@ export class Command extends commander.Command {
       try {
         await work(output, ...(given as Given))
       } catch (error) {
-        if (!output.user || !(error instanceof MupibError) || !error.hint) throw error
+        if (!(error instanceof MupibError) || !error.hint) throw error
         const { code, message, fields, hint, cause } = error
-        throw new MupibError(code, message, { ...fields, hint: forUser(hint, output.user), cause })
+        throw new MupibError(code, message, { ...fields, hint: output.advise(hint), cause })
       }
     })
+  }
+}
+
+const groupOf = (command: Command): string => (command.parent?.parent ? groupOf(command.parent) : command.name())
+
+/** Reads a command's common options. JSON is the default if stdout is not a terminal. */
+export function outputOf(command: Command): Output {
+  const options = command.optsWithGlobals<Partial<CommonOptions> & { user?: string }>()
+  const json = options.json ?? process.stdout.isTTY !== true
+  const { dir = defaultDir, quiet = false, yes = false } = options
+  const advise = (text: string): string => completeAdvice(text, { ...options, group: groupOf(command) })
+  return {
+    dir,
+    json,
+    quiet,
+    yes,
+    advise,
+    result(value, text) {
+      const shown = json ? printableJson(toJson(value)) : printable(advise(text(value)))
+      if (shown !== '') process.stdout.write(shown.endsWith('\n') ? shown : `${shown}\n`)
+    },
+    item(value, text) {
+      process.stdout.write(`${json ? printableJson(toJson(value)) : printable(text(value))}\n`)
+    },
+    progress(text) {
+      if (!quiet) process.stderr.write(`${printable(text)}\n`)
+    },
   }
 }
 

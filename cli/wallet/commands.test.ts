@@ -218,7 +218,7 @@ it('pay and return say how it went, also by their exit codes', async () => {
   auditor.script = () => 'declined'
   expect(await pay()).toMatch(/^1 rejected: tea .* \(invalid_tokens\); the tokens are free again/)
   till.take = () => Promise.reject(new MupibError('timeout', 'too slow'))
-  expect(await pay()).toMatch(/^3 not known yet: tea .* \(too slow\)\. mupib user recover --user alice asks/)
+  expect(await pay()).toMatch(/^3 not known yet: tea .* \(too slow\)\. mupib user recover --user alice --dir \S+ asks/)
   expect(await user('recover')).toMatch(/^1 entry.*payment +open/s)
   expect(await user('return', '--all', '--count', '1')).toMatch(/^2 .*how many\?/)
   decideBlock(world.net.ledger, wallet.home.key, [payWith(wallet.home.network, wallet.home.key, spent)])
@@ -227,7 +227,7 @@ it('pay and return say how it went, also by their exit codes', async () => {
   expect(await user('return', '--all')).toMatch(/^3 .*does not confirm.*--anyway/)
   expect(await user('return', '--count', '1', '--anyway')).toMatch(/^0 entry/)
   expect(await user('return', '--all', '--anyway')).toMatch(/^1 entry.*^money is left/ms)
-  expect((await run('channel', 'close', ...whose)).errors).toContain('mupib channel open --user alice --vendor')
+  expect((await run('channel', 'close', ...whose)).errors).toMatch(/channel open --user alice --dir \S+ --vendor/)
   world.address('bank', 'http://127.0.0.1:1')
   for (const command of ['return', 'withdraw'])
     expect(await user(command, '--count', '1')).toMatch(/^3 .*nothing was begun/)

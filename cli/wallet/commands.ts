@@ -318,7 +318,7 @@ function addBackup(user: Command): void {
       output.result(
         await restoreWallet(file, output.dir, options.network, options.passphraseFile),
         restored =>
-          `${shown(restored)}\n\nthe tokens are unchecked: mupib user recover --dir ${output.dir} asks auditor and bank about them`,
+          `${shown(restored)}\n\nthe tokens are unchecked: mupib user recover asks auditor and bank about them`,
       )
     })
 }

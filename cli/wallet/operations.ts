@@ -12,6 +12,7 @@ import { genesisHash } from '../../proto/genesis.ts'
 import { randomSeed } from '../../proto/keys.ts'
 import { isName } from '../../proto/records.ts'
 import { naming } from '../bank/errors.ts'
+import { quoted } from '../shared/advice.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { parseJsonFile, readBytes, readConfig, statOf, writeAtomic } from '../shared/files.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -103,7 +104,12 @@ export async function createWallet(
     throw takenError(folder)
   if (statOf(join(network, 'authority', 'key.json')) === undefined) {
     const ask = issueCommand(key, name)
-    return { ...created, certificate: null, ask, afterwards: `mupib user renew FOLDER/certificate.pem --dir ${folder}` }
+    return {
+      ...created,
+      certificate: null,
+      ask,
+      afterwards: `mupib user renew FOLDER/certificate.pem --dir ${quoted(folder)}`,
+    }
   }
   // loaded only if needed, because it also uses the ledger
   const { issue } = await import('../authority/authority.ts')

@@ -1,5 +1,6 @@
 // A sweep: one value of an experiment varied, each variant run with the same seeds. Reports of it as JSON and as CSV.
 
+import { quoted } from '../../cli/shared/advice.ts'
 import { percentile } from '../../cli/shared/statistics.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Experiment } from './library.ts'
@@ -7,7 +8,7 @@ import { type RunResult, type RunsReport, runsOf } from './measures.ts'
 import { type Path, pathText } from './schema.ts'
 import { readSetting, type Setting } from './settings.ts'
 import type { EngineName } from './support.ts'
-import { quoted, type Trial, trialOf } from './trial.ts'
+import { type Trial, trialOf } from './trial.ts'
 
 /** What is varied, and over which values. */
 export interface Sweep {

@@ -1,5 +1,6 @@
 // One run of an experiment: what is run, with what seed, by which engine, and how somebody does the same again.
 import * as path from 'node:path'
+import { quoted } from '../../cli/shared/advice.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Experiment } from './library.ts'
 import { pathText } from './schema.ts'
@@ -19,10 +20,6 @@ export interface Trial {
   /** Repeats it. */
   readonly command: string
 }
-
-/** An argument as a shell takes it back. */
-export const quoted = (argument: string): string =>
-  /^[\w./=,:@%+-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`
 
 /** The trial of an experiment with some values set. Throws as withSettings does. */
 export function trialOf(experiment: Experiment, settings: readonly Setting[], engine: EngineName, seed: number): Trial {

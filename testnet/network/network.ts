@@ -1,9 +1,11 @@
 // Bringing a network up: its folders made if they are missing, its processes started together, each awaited by what it reports.
+
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { openAuthorityHome } from '../../cli/authority/home.ts'
 import { registeredMembers } from '../../cli/authority/records.ts'
 import { readCertificateFile } from '../../cli/shared/actor-home.ts'
+import { quoted } from '../../cli/shared/advice.ts'
 import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
 import { checkFree } from '../../cli/shared/output-paths.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -107,7 +109,7 @@ async function takeFolder(dir: string): Promise<Unlock> {
   const unlock = await lockFolder(dir)
   if (!unlock)
     throw new MupibError('already_running', `another command runs the network in ${dir}`, {
-      hint: `end that one, or stop the network with "mupib testnet down --dir ${dir}"`,
+      hint: `end that one, or stop the network with "mupib testnet down --dir ${quoted(dir)}"`,
     })
   // of a network whose folder was deleted while it ran
   if (!networkExists(dir)) await killStrays(dir)
@@ -131,7 +133,7 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
   const running = network.actors.filter(actor => processesOf(actor, processes).length > 0)
   if (running.length > 0)
     throw new MupibError('already_running', `running already: ${running.map(actor => actor.name).join(', ')}`, {
-      hint: `"mupib testnet status --dir ${dir}" shows them, "mupib testnet down --dir ${dir}" stops them`,
+      hint: `"mupib testnet status --dir ${quoted(dir)}" shows them, "mupib testnet down --dir ${quoted(dir)}" stops them`,
     })
   await renewPorts(network, options.basePort, progress)
   progress(`starting the network of ${network.validators.length} validators again that was made in ${network.dir}`)

@@ -1,6 +1,7 @@
 // `testnet report`: a page of what a network that runs (or ran) has done so far.
 
 import * as path from 'node:path'
+import { quoted } from '../../../cli/shared/advice.ts'
 import { writeAtomic } from '../../../cli/shared/files.ts'
 import { pairs } from '../../../cli/shared/output.ts'
 import { outputFile } from '../../../cli/shared/output-paths.ts'
@@ -23,7 +24,7 @@ export function addReportCommand(testnet: Command): void {
         import('./page.ts'),
       ])
       const { manifest, run } = await runningNetwork(network)
-      const report = buildReport(manifest, run, `mupib testnet report --dir ${network.dir}`, { isByHand: true })
+      const report = buildReport(manifest, run, `mupib testnet report --dir ${quoted(network.dir)}`, { isByHand: true })
       const page = path.resolve(options.out ?? path.join(network.dir, 'report.html'))
       writeAtomic(page, reportPage(report))
       const { outcome, reasons, series, verdicts } = report

@@ -1,4 +1,5 @@
 // Speaking to the relay of a network: what holds on its links, and what shall hold.
+import { quoted } from '../../../cli/shared/advice.ts'
 import { type CallLimits, call } from '../../../cli/shared/http.ts'
 import { readRunFile } from '../../../cli/shared/run-file.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -28,7 +29,7 @@ export class RelayClient {
     const run = readRunFile(relay.runFile)
     if (!run)
       throw new MupibError('stopped', `the relay of the network in ${dir} is not running`, {
-        hint: `start it with "mupib testnet restart relay --dir ${dir}"`,
+        hint: `start it with "mupib testnet restart relay --dir ${quoted(dir)}"`,
       })
     return new RelayClient(run.http, limits)
   }

@@ -1,0 +1,33 @@
+// Completes the commands that hints and results advise, so that they can be pasted. Their authors, some of them in other
+// processes, do not know how the reader has chosen a folder and a wallet.
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** What was typed: the first word after `mupib`, and those two options if they were given. */
+export interface Typed {
+  readonly group: string
+  readonly dir?: string | undefined
+  readonly user?: string | undefined
+}
+
+/** Returns an argument as a shell takes it back. */
+export const quoted = (argument: string): string =>
+  /^[\w./=,:@%+-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`
+
+/** A command that needs a folder, its group, and what may be its arguments. */
+const advised =
+  /mupib (user|channel|vendor|bank|auditor|authority|evidence|testnet) (?!generate)(?:frozen )?\w+(?=([^";,\n]{0,200}))/g
+
+const partyOf = (group: string): string => (group === 'channel' ? 'user' : group)
+
+const isNetwork = (dir: string): boolean => existsSync(join(dir, 'genesis.json')) && !existsSync(join(dir, 'key.json'))
+
+/** Adds --user and --dir where they are right. A party's own folder is of no use to the commands of another. */
+export function completeAdvice(text: string, { group, dir, user }: Typed): string {
+  return text.replace(advised, (command: string, advisedGroup: string, rest: string) => {
+    const party = partyOf(advisedGroup)
+    const needsUser = user && party === 'user' && !command.endsWith(' create') && !rest.includes(' --user')
+    const needsDir = dir && !rest.includes(' --dir') && (party === partyOf(group) || isNetwork(dir))
+    return command + (needsUser ? ` --user ${quoted(user)}` : '') + (needsDir ? ` --dir ${quoted(dir)}` : '')
+  })
+}
