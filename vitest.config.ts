@@ -1,3 +1,4 @@
+import { existsSync, statfsSync } from 'node:fs'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
@@ -14,6 +15,11 @@ class SimulationsFirst extends BaseSequencer {
     return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
   }
 }
+
+// Tests create, sync and remove thousands of stores. None needs a real disk: power losses are simulated.
+const memory = '/dev/shm'
+const room = existsSync(memory) ? statfsSync(memory) : undefined
+if (room && room.bavail * room.bsize > 2 ** 32) process.env.TMPDIR ??= memory
 
 export default defineConfig({
   test: {
