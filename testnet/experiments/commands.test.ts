@@ -1,8 +1,9 @@
-// The experiment commands as people run them, each a process: what ships, what is refused, runs that pass, repeat and are compared.
+// The experiment commands as people run them: what ships, what is refused, runs that pass, repeat and are compared.
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { run as runHere } from '../../cli/testing/in-process.ts'
 import { runProgram } from '../shared/run-program.ts'
 import { within } from '../testing/networks.ts'
 import type { HistoryEvent } from './history.ts'
@@ -26,6 +27,9 @@ const experiment = (...args: string[]) => {
   const words = ['experiment', ...args]
   return within(words.join(' '), runProgram(words))
 }
+
+/** A new process spends most of a short simulation on compiling. */
+const here = (...args: string[]) => runHere('experiment', ...args, '--quiet')
 
 const errorOf = (errors: string): unknown => JSON.parse(errors.trim().split('\n').at(-1)!).error
 
@@ -124,14 +128,14 @@ describe('simulated', () => {
   })
 
   it('it comes out the same when it is repeated', async () => {
-    const { exitCode, output } = await experiment('replay', once())
+    const { exitCode, output } = await here('replay', once())
     const { same, traceHash } = JSON.parse(output) as ReplayReport
     expect([exitCode, same, traceHash.now]).toEqual([0, true, readOnce().traceHash])
   })
 
   it('it does not come out the same with another seed', async () => {
     fs.writeFileSync(path.join(once(), 'report.json'), JSON.stringify({ ...readOnce(), seed: 8 }))
-    const { exitCode, output } = await experiment('replay', once())
+    const { exitCode, output } = await here('replay', once())
     expect([exitCode, (JSON.parse(output) as ReplayReport).same]).toEqual([1, false])
   })
 
@@ -146,7 +150,7 @@ describe('simulated', () => {
     const least = 'network: {validators: 1}\nphases: {warmUp: 0s, faults: 200ms, settle: 200ms}\nload: {users: 1}\n'
     const file = experimentFile('impossible', `${least}expect: {delivered: 1000000}\n`)
     const out = path.join(home, 'seeds')
-    const { exitCode, output } = await experiment('run', file, '--seed', '3', '--seeds', '4', '--keep', '--out', out)
+    const { exitCode, output } = await here('run', file, '--seed', '3', '--seeds', '4', '--keep', '--out', out)
     const report = JSON.parse(output) as SeedsReport
     expect([exitCode, report.outcome, report.seeds.ran, report.firstFailure?.seed]).toEqual([1, 'fail', 1, 3])
     const kept = JSON.parse(fs.readFileSync(path.join(out, 'report.json'), 'utf8')) as ExperimentReport
