@@ -49,7 +49,7 @@ async function startAuditor(name: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  world = await PartyWorld.start(['auditor-2'])
+  world = await PartyWorld.start({ moreAuditors: ['auditor-2'] })
   await startAuditor('auditor')
   await startAuditor('auditor-2')
   for (const vendor of ['vendor-1', 'vendor-2']) await openAccount(world.bank, world.net, 'vendor', vendor)

@@ -13,7 +13,7 @@ import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 
 let world: PartyWorld
 beforeEach(async () => {
-  world = await PartyWorld.start([], { driftMs: 50, idleMs: 100 })
+  world = await PartyWorld.start({ timing: { driftMs: 50, idleMs: 100 } })
   await openAccount(world.bank, world.net, 'vendor', 'kiosk')
 })
 afterEach(async () => {

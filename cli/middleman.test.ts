@@ -17,7 +17,7 @@ import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 
 let world: PartyWorld
 beforeEach(async () => {
-  world = await PartyWorld.start([], { idleMs: 100 })
+  world = await PartyWorld.start({ timing: { idleMs: 100 } })
 })
 afterEach(() => world.close())
 

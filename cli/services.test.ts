@@ -18,6 +18,7 @@ import { groupFromJson, paymentDigest, returnToJson, userPaymentToJson } from '.
 import { readRunFile } from './shared/run-file.ts'
 import { identify, revoke } from './testing/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from './testing/homes.ts'
+import { run as runHere } from './testing/in-process.ts'
 import { mupib, type Result } from './testing/programs.ts'
 
 const program = fileURLToPath(new URL('./mupib.js', import.meta.url))
@@ -27,7 +28,7 @@ let bank: string
 let auditor: string
 
 beforeAll(async () => {
-  net = await createTestNetwork()
+  net = await createTestNetwork({ validators: 4 })
 }, 60_000)
 
 beforeEach(() => {
@@ -233,7 +234,8 @@ describe('a bank does not start with', () => {
   it(
     'a wrong config, genesis, key or certificate',
     async () => {
-      const refused = async (): Promise<[number | null, string]> => failure(await run('bank', 'serve'))
+      const refused = async (): Promise<[number | null, string]> =>
+        failure(await runHere('bank', 'serve', '--dir', net.dir))
       changeConfig(bank, { http: { host: '127.0.0.1', port: 99_999 } })
       expect(await refused()).toEqual([2, 'bad_config'])
       bank = writeHome(net, 'bank', { blocksize: 5 })

@@ -31,7 +31,7 @@ let world: PartyWorld
 let second: Bank
 
 beforeEach(async () => {
-  world = await PartyWorld.start([], { idleMs: 100 })
+  world = await PartyWorld.start({ timing: { idleMs: 100 } })
   second = await world.addBank('bank-2')
   for (const bank of [world.bank, second]) {
     await openAccount(bank, world.net, 'user', 'alice', 1_000)

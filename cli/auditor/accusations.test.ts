@@ -63,7 +63,7 @@ async function serve(which: Auditor): Promise<void> {
 }
 
 beforeAll(async () => {
-  world = await PartyWorld.start(['auditor-2'])
+  world = await PartyWorld.start({ moreAuditors: ['auditor-2'] })
   auditor = await open('auditor')
   second = await open('auditor-2')
   kiosk = await identify(world.net, 'vendor', 'kiosk')

@@ -32,7 +32,7 @@ let world: PartyWorld
 
 beforeEach(async () => {
   // an auditor that recovers waits for the largest difference between clocks, and for two blocks
-  world = await PartyWorld.start([], { driftMs: 1, idleMs: 100, paymentMs: 10_000 })
+  world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100, paymentMs: 10_000 } })
 })
 afterEach(() => world.close())
 

@@ -29,7 +29,7 @@ let shown: MockInstance<VendorStore['newestOf']>
 
 beforeEach(async () => {
   shown = vi.spyOn(VendorStore.prototype, 'newestOf').mockReturnValue(undefined)
-  world = await PartyWorld.start([], { driftMs: 1, idleMs: 100 })
+  world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100 } })
   second = await world.addBank('bank-2')
   await world.auditor(20)
   kiosk = await world.till('kiosk')

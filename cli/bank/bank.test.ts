@@ -23,7 +23,7 @@ afterEach(async () => {
 })
 
 async function setUp(): Promise<{ net: TestNetwork; folder: string; open(recover?: boolean): Promise<Bank> }> {
-  const net = await createTestNetwork(4, [], { idleMs: 100 })
+  const net = await createTestNetwork({ validators: 4, timing: { idleMs: 100 } })
   toClose.push(net)
   const folder = writeHome(net, 'bank')
   return {

@@ -39,7 +39,7 @@ async function openBank(options: Partial<BankOptions> = {}): Promise<Bank> {
 }
 
 beforeAll(async () => {
-  net = await createTestNetwork(4, ['auditor-2'])
+  net = await createTestNetwork({ moreAuditors: ['auditor-2'] })
   folder = writeHome(net, 'bank')
   bank = await openBank()
   await openAccount(bank, net, 'auditor', 'auditor', 0, auditorKey)

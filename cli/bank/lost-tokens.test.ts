@@ -34,7 +34,7 @@ let store: MemoryDatabase
 let bank: Bank
 
 beforeEach(async () => {
-  net = await createTestNetwork(4, [], { idleMs: 100 })
+  net = await createTestNetwork({ timing: { idleMs: 100 } })
   folder = writeHome(net, 'bank')
   store = createMemoryDatabase()
   bank = await Bank.open({ home: openBankHome(folder), database: kept(store) })

@@ -25,7 +25,7 @@ const open = async (recover = false): Promise<Bank> => {
 }
 
 beforeAll(async () => {
-  net = await createTestNetwork(4, [], { idleMs: 100 })
+  net = await createTestNetwork({ validators: 4, timing: { idleMs: 100 } })
   folder = writeHome(net, 'bank')
 })
 

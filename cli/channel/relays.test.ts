@@ -106,7 +106,7 @@ it('has only so many calls open at a silent relay, and still asks it for news an
 })
 
 it('a client whose bank and auditor are away hears another auditor under its admitted new key', async () => {
-  const world = await PartyWorld.start(['second'])
+  const world = await PartyWorld.start({ moreAuditors: ['second'] })
   onTestFinished(() => world.close())
   const wallet = await world.wallet('alice', 10)
   await wallet.close()

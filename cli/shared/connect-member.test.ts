@@ -3,7 +3,7 @@ import { zeroDigest } from '../../proto/hash.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 
 it('a member believes the proof of its last record under a former certificate, and not of another member’s', async () => {
-  const world = await PartyWorld.start()
+  const world = await PartyWorld.start({ validators: 4 })
   onTestFinished(() => world.close())
   const other = await world.addBank('bank-2')
   await (await world.wallet('alice', 1)).withdraw(1)

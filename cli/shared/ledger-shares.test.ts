@@ -20,7 +20,7 @@ let net: TestNetwork
 let bank: Bank
 
 beforeAll(async () => {
-  net = await createTestNetwork(4, [], {}, { clientBytesPerDay: 200_000 })
+  net = await createTestNetwork({ validators: 4, limits: { clientBytesPerDay: 200_000 } })
   bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
   await openAccount(bank, net, 'vendor', 'shop')
 })
@@ -32,7 +32,7 @@ afterAll(async () => {
 
 /** Starts a network and a bank for one test, with the vendor `shop`. */
 async function startOwnBank(clientBytesPerDay: number): Promise<{ net: TestNetwork; bank: Bank }> {
-  const net = await createTestNetwork(4, [], {}, { clientBytesPerDay })
+  const net = await createTestNetwork({ validators: 4, limits: { clientBytesPerDay } })
   const bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
   onTestFinished(() => bank.close().then(() => net.close()))
   await openAccount(bank, net, 'vendor', 'shop')
@@ -125,7 +125,7 @@ it('nor by opening many channels before the first is decided', async () => {
 })
 
 it('nobody uses up what an auditor may add to the ledger in a day', async () => {
-  const world = await AuditorWorld.start(1_000n, { clientBytesPerDay: 200_000 })
+  const world = await AuditorWorld.start(1_000n, { validators: 4, limits: { clientBytesPerDay: 200_000 } })
   const auditor = await world.auditor({})
   const greedy = async (): Promise<[string, number]> => {
     const user = await world.user(30)
@@ -142,7 +142,7 @@ it('nobody uses up what an auditor may add to the ledger in a day', async () => 
 })
 
 it('nor with payments that it holds while a verdict is due', async () => {
-  const world = await AuditorWorld.start(1_000n, { clientBytesPerDay: 200_000 })
+  const world = await AuditorWorld.start(1_000n, { validators: 4, limits: { clientBytesPerDay: 200_000 } })
   const auditor = await world.auditor({ trust: { w0: 1 } })
   onTestFinished(() => auditor.close().then(() => world.close()))
   const user = await world.user(30)

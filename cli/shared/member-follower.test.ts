@@ -25,7 +25,7 @@ const logged: string[] = []
 const toClose: { close(): Promise<void> }[] = []
 
 beforeEach(async () => {
-  net = await createTestNetwork()
+  net = await createTestNetwork({ validators: 4 })
   client = await connectLedger({ genesis: net.genesis, seed: seedOfName('auditor'), peersFile: net.peersFile })
   database = createMemoryDatabase()
   toClose.push(net, client)

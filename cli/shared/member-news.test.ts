@@ -21,7 +21,7 @@ import { createServer } from './server.ts'
 
 let world: PartyWorld
 beforeEach(async () => {
-  world = await PartyWorld.start([], { paymentMs: 2_000 })
+  world = await PartyWorld.start({ timing: { paymentMs: 2_000 } })
 })
 afterEach(() => world.close())
 

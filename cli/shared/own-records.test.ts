@@ -15,7 +15,7 @@ import { actorKey, actorPrefixes } from './store-keys.ts'
 
 /** Opens a bank's publications on a network of scripted validators. */
 async function openRecords() {
-  const net = await createTestNetwork()
+  const net = await createTestNetwork({ validators: 4 })
   onTestFinished(() => net.close())
   const client = await connectLedger({ genesis: net.genesis, seed: seedOfName('bank'), peersFile: net.peersFile })
   onTestFinished(() => client.close())

@@ -6,10 +6,10 @@ import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database } from '../../node/storage/database.ts'
+import type { Founding } from '../../node/testing/client.ts'
 import { seedOfName } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
-import type { GenesisLimits } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { type Presentation, type SignedStatement, signStatement, statementToJson } from '../../proto/statements.ts'
@@ -53,9 +53,9 @@ export class AuditorWorld extends BankWorld {
   }
 
   /** Starts everything. Each auditor has this much money. */
-  static async start(money = 1_000_000n, limits: Partial<GenesisLimits> = {}): Promise<AuditorWorld> {
+  static async start(money = 1_000_000n, founding?: Founding): Promise<AuditorWorld> {
     // an auditor that recovers waits for the largest difference between clocks, and for two blocks
-    const founded = await foundBank(['auditor-2'], { driftMs: 1, idleMs: 100 }, limits)
+    const founded = await foundBank({ moreAuditors: ['auditor-2'], timing: { driftMs: 1, idleMs: 100 }, ...founding })
     const { net, bank } = founded
     const world = new AuditorWorld(founded, await openAccount(bank, net, 'vendor', 'vendor-1'))
     for (const name of ['auditor', 'auditor-2']) await openAccount(bank, net, 'auditor', name, money, keyOf(name))

@@ -3,9 +3,8 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import { createTestNetwork, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
+import { createTestNetwork, type Founding, seedOfName, type TestNetwork } from '../../node/testing/client.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
-import type { GenesisLimits, GenesisTiming } from '../../proto/genesis.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
 import { openBankHome } from '../bank/home.ts'
@@ -23,12 +22,8 @@ export interface Founded {
 }
 
 /** Creates a network with its bank. The caller closes both. */
-export async function foundBank(
-  moreAuditors: readonly string[] = [],
-  timing: Partial<GenesisTiming> = {},
-  limits: Partial<GenesisLimits> = {},
-): Promise<Founded> {
-  const net = await createTestNetwork(4, moreAuditors, timing, limits)
+export async function foundBank(founding?: Founding): Promise<Founded> {
+  const net = await createTestNetwork(founding)
   return { net, bank: await Bank.open({ home: openBankHome(writeHome(net, 'bank')) }) }
 }
 

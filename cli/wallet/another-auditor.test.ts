@@ -30,7 +30,7 @@ const atSecond = () => world.wallet('alice', 0, { auditor: 'auditor-2' })
 
 /** Alice has three tokens, and names the first auditor. */
 async function setUp(timing = {}, money = 3) {
-  world = await PartyWorld.start(['auditor-2'], timing)
+  world = await PartyWorld.start({ moreAuditors: ['auditor-2'], timing })
   const [first, second] = [await world.auditor(20), await world.auditor(20, 10_000, 'auditor-2')]
   await openAccount(world.bank, world.net, 'vendor', 'kiosk')
   const kiosk = await world.till('kiosk', { auditors: ['auditor', 'auditor-2'] })

@@ -36,7 +36,7 @@ afterEach(async () => {
 })
 
 async function setUp(w0: number, timing = {}): Promise<{ world: PartyWorld; auditor: Auditor }> {
-  const world = await PartyWorld.start([], timing)
+  const world = await PartyWorld.start({ timing })
   worlds.push(world)
   const auditor = await world.auditor(w0)
   await openAccount(world.bank, world.net, 'vendor', 'kiosk')
@@ -245,7 +245,7 @@ describe('a payment at the real auditor', () => {
   })
 
   it('gives its tokens back if only the wallet has its approval, and the auditor loses its store', async () => {
-    const world = await PartyWorld.start([], { driftMs: 1, idleMs: 100 })
+    const world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100 } })
     worlds.push(world)
     // without money, so that no transfer shows the approval
     await world.auditor(20, 0)

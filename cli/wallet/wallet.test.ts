@@ -41,7 +41,7 @@ afterEach(async () => {
 })
 
 async function setUp(timing = {}): Promise<{ world: PartyWorld; auditor: ScriptedAuditor }> {
-  const world = await PartyWorld.start([], timing)
+  const world = await PartyWorld.start({ timing })
   worlds.push(world)
   return { world, auditor: await world.scriptedAuditor() }
 }

@@ -34,7 +34,7 @@ afterEach(async () => {
 })
 
 async function setUp(count = 4): Promise<{ net: TestNetwork; client: LedgerClient }> {
-  const net = await createTestNetwork(count)
+  const net = await createTestNetwork({ validators: count })
   toClose.push(net)
   return { net, client: await connect(net) }
 }
@@ -577,7 +577,7 @@ describe('sequenceHead', () => {
   })
 
   it('answers with f+1 of four connected', async () => {
-    const net = await createTestNetwork()
+    const net = await createTestNetwork({ validators: 4 })
     toClose.push(net)
     await net.validators[0]!.stop()
     await net.validators[1]!.stop()
@@ -740,7 +740,7 @@ async function linkTo(net: TestNetwork) {
 
 describe('connections', () => {
   it("give a validator's frames a quarter of the time", async () => {
-    const net = await createTestNetwork(1)
+    const net = await createTestNetwork()
     toClose.push(net)
     const { link, handlers } = await linkTo(net)
     const now = performance.now.bind(performance)
@@ -760,7 +760,7 @@ describe('connections', () => {
   })
 
   it('start anew if a validator does not read, so that what waits for it is freed', async () => {
-    const net = await createTestNetwork(1)
+    const net = await createTestNetwork()
     toClose.push(net)
     const { host } = net.validators[0]!
     await host.unhandle(host.protocol('client'))

@@ -337,16 +337,23 @@ class ScriptedValidator implements TestValidator {
   }
 }
 
+export interface Founding {
+  /**
+   * One by default. They share a ledger, so more of them only repeat its answers unless a test scripts them apart, and
+   * their handshakes would take most of a short test's time.
+   */
+  readonly validators?: number
+  readonly moreAuditors?: readonly string[]
+  readonly timing?: Partial<GenesisTiming>
+  readonly limits?: Partial<GenesisLimits>
+}
+
 /**
  * Starts scripted validators with a genesis that names a bank and an auditor (keys `keyOf('bank')`,
  * `keyOf('auditor')`).
  */
-export async function createTestNetwork(
-  count = 4,
-  moreAuditors: readonly string[] = [],
-  timing: Partial<GenesisTiming> = {},
-  limits: Partial<GenesisLimits> = {},
-): Promise<TestNetwork> {
+export async function createTestNetwork(founding: Founding = {}): Promise<TestNetwork> {
+  const { validators: count = 1, moreAuditors, timing, limits } = founding
   const genesis = await testGenesis(count, moreAuditors, timing, limits)
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-client-'))
   const genesisFile = path.join(dir, 'genesis.json')
