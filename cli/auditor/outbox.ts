@@ -320,12 +320,12 @@ export class Outbox implements Sender {
   /** Ends a transfer in whose place the bank has paid another. False if it stays open. `known`: `#lossesOf` when it was sent. */
   async #endConflict(bank: string, open: OpenTransfer, known: string): Promise<boolean> {
     const [, settlement] = open
-    const [paid] = await Promise.allSettled([this.paidAt(bank, settlement.payload)])
-    if (paid.status === 'rejected') return false
+    const paid = await this.paidAt(bank, settlement.payload).catch(() => undefined)
+    if (!paid) return false
     return this.#replies.run(bank, async () => {
       // the bank may have lost what it had paid, and the repeats for that loss are over
       if (this.#lossesOf(bank) !== known) return false
-      const isBooked = paid.value && (await this.#bookInstead(settlement, paid.value))
+      const isBooked = await this.#bookInstead(settlement, paid)
       // a thief came first: repeating the order would not help, and reconciling shows it
       if (!isBooked) await this.#context.write([{ operations: this.#putPaid(bank, [open]) }])
       return true

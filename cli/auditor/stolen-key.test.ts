@@ -211,6 +211,18 @@ it.for(['forges', 'withholds'])('pays other transfers while its bank %s the one 
   expect(await differences(auditor)).toEqual([])
 })
 
+it('pays a vendor without another order if its bank is restored just after a conflict', async () => {
+  const { world, auditor, comeBack } = await paidAfterRecovery(2, 2n)
+  const { outbox } = auditor
+  vi.spyOn(outbox, 'paidAt').mockImplementationOnce(async (...asked) => {
+    await world.restartBank(restoreCopy)
+    return outbox.paidAt(...asked)
+  })
+  await comeBack()
+  await until(() => outbox.openTransfers().length === 0)
+  expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(1n)
+})
+
 it('keeps the fraction that a vendor is due when it books another rounding', async () => {
   const world = await startWorld()
   const store = kept(createMemoryDatabase())
