@@ -11,7 +11,7 @@ import { UnpaidStorage } from '../shared/unpaid-storage.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, rekey, said, type TestUser } from '../testing/auditor.ts'
 import { decideBlock } from '../testing/bank.ts'
-import { altered } from '../testing/homes.ts'
+import { altered, keepCopy } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
 import type { AuditorHome } from './context.ts'
@@ -95,6 +95,15 @@ it('asks its bank before it pays, and books the share that was paid already', as
   expect(await rule('pay')).toBe('paid_already')
   expect([said(await show()), received(), await brokenChecks()]).toEqual(['approved', 4n, []])
   expect((await auditBooks(auditor)).settlements).toMatchObject([{ transfer: '4', state: 'paid' }])
+})
+
+it('pays that share again if its bank is restored during the ruling', async () => {
+  await world.restartBank(keepCopy)
+  await recover()
+  await show()
+  await payUnseen(4n)
+  world.restoreBankWhenAsked(auditor)
+  expect([await rule('pay'), received()]).toEqual(['paid_already', 4n])
 })
 
 it.for([0n, 3n, 5n])('refuses to pay if a thief has had %s paid for the payment', async amount => {

@@ -91,7 +91,7 @@ export class DoubtedApprovals {
   pay(doubted: DoubtedApproval, paid: Paid | undefined, blocks: readonly BlockOf[]): Change[] {
     return [
       this.#authorizations.rule(doubted.payload, { answer: 'approved' }),
-      this.#settling.restore({ ...doubted, transfer: paid, isPaid: paid !== undefined }),
+      this.#settling.restore({ ...doubted, transfer: paid }),
       { operations: blocks.map(({ user, number }) => this.#context.money.putStaleBooks(user, number, true)) },
     ]
   }

@@ -37,6 +37,8 @@ export class FrozenTransfers {
   readonly #outbox: Outbox
   readonly #settling: Settling
   readonly #doubted: DoubtedApprovals
+  /** Orders made by `bookInstead`. A bank that refuses each and shows another must not keep the auditor busy forever. */
+  readonly #rebooked = new WeakSet<Paid>()
 
   constructor(context: Context, outbox: Outbox, settling: Settling, doubted: DoubtedApprovals) {
     this.#context = context
@@ -77,11 +79,13 @@ export class FrozenTransfers {
 
   /** Books what a bank has paid in place of an open transfer, if only their rounding differs. Returns whether it does. */
   async bookInstead(open: Settlement, paid: Paid): Promise<boolean> {
+    if (this.#rebooked.has(open.transfer!)) return false
     // the payment's worth and user are not known until its vendor has presented it
     if (open.vendorName === '' || !isShare(paid, open, open.withholdingBp)) return false
     const { store } = this.#context
     // no lost store has seen a later payment, so the other transfer reveals a thief
     if (store.payments.presented(open.payload)!.payment.time > store.recoveredAt()) return false
+    this.#rebooked.add(paid)
     const blocks = await this.#blocksOf(open.payload)
     const taken = this.#outbox.takeOut(open)
     if (taken) await this.#context.write([taken, this.#settling.replace(open, paid, blocks)])

@@ -322,12 +322,12 @@ export class Outbox implements Sender {
     const [, settlement] = open
     const paid = await this.paidAt(bank, settlement.payload).catch(() => undefined)
     if (!paid) return false
+    if (await this.#bookInstead(settlement, paid)) return true
     return this.#replies.run(bank, async () => {
       // the bank may have lost what it had paid, and the repeats for that loss are over
       if (this.#lossesOf(bank) !== known) return false
-      const isBooked = await this.#bookInstead(settlement, paid)
       // a thief came first: repeating the order would not help, and reconciling shows it
-      if (!isBooked) await this.#context.write([{ operations: this.#putPaid(bank, [open]) }])
+      await this.#context.write([{ operations: this.#putPaid(bank, [open]) }])
       return true
     })
   }

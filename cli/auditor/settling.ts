@@ -121,7 +121,8 @@ export class Settling {
 
   /**
    * Takes an open transfer out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
-   * the payment. Otherwise a transfer of nothing is ordered, which the bank remembers even if this store is lost.
+   * the payment, which is ordered again because the bank may have lost it since. Otherwise a transfer of nothing is
+   * ordered, which the bank remembers even if this store is lost.
    */
   replace(open: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
     const { money } = this.#context
@@ -133,12 +134,11 @@ export class Settling {
     // the fraction stays, because later transfers may have paid it
     const due = open.due + (amount - open.transfer!.statement.amount) * 10_000n
     const settlement = { ...open, vendor, due, transfer, shownUnder: undefined }
-    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), !paid)
+    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), true)
     return {
       operations: [
         money.putVendorTotals(open.vendor, less),
         ...operations,
-        ...(paid ? [money.putTransferred(open.payload, paid.statement.bank, Date.now())] : []),
         ...blocks.map(({ user, number }) => money.putStaleBooks(user, number, true)),
       ],
       done,

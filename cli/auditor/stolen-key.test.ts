@@ -302,19 +302,25 @@ it('lets no junk in place of a transfer get tokens that it has given up into a b
   expect(third.blockAnswer(user.key, 2)).toBeUndefined()
 })
 
-it.for(['before', 'after'])('pays a vendor if its bank is restored just %s it names what it has paid', async when => {
-  const { world, auditor, comeBack } = await paidAfterRecovery(2, 2n)
-  const { outbox } = auditor
-  vi.spyOn(outbox, 'paidAt').mockImplementationOnce(async (...asked) => {
-    const paid = await outbox.paidAt(...asked)
-    await world.restartBank(restoreCopy)
-    await outbox.askBanks()
-    return when === 'after' ? paid : outbox.paidAt(...asked)
-  })
+it.for([
+  ['another rounding', 2n, 2n],
+  ['too much', 3n, 1n],
+] as const)('pays a vendor if its bank is restored just after it says that it has paid %s', async ([, lost, paid]) => {
+  const { world, auditor, comeBack } = await paidAfterRecovery(2, lost)
+  world.restoreBankWhenAsked(auditor)
   await comeBack()
   await auditor.flush()
-  expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(1n)
+  expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(paid)
   expect(await differences(auditor)).toEqual([])
+})
+
+it('books another rounding only once if its bank refuses that one too', async () => {
+  const { world, paid, comeBack } = await paidAfterRecovery(2, 2n)
+  const { payload } = paid.statement
+  vi.spyOn(world.bank, 'transfer').mockRejectedValue(new MupibError('conflict', 'paid already', { payload }))
+  const asked = vi.spyOn(world.bank, 'transfersOf')
+  await comeBack()
+  expect(asked).toHaveBeenCalledTimes(2)
 })
 
 it('does not take a transfer of more than a payment is worth for that of a lost store', async () => {
@@ -702,6 +708,14 @@ it.for([
     expect(await booksJson(auditor)).toMatchObject({ decided: { paid: 7n }, vendors: [{ due: '7', paid: 7n }] })
   },
 )
+
+it('pays a frozen transfer again if its bank is restored during the ruling', async () => {
+  const { world, auditor, digest, order, received } = await afterShowing({ amount: 50_000n })
+  await world.restartBank(keepCopy)
+  await world.bank.transfer([order(7n, 'bank')], auditor.home.certificate)
+  world.restoreBankWhenAsked(auditor)
+  expect([await auditor.frozen.rule(digest, 'pay'), received()]).toEqual(['paid_already', 7n])
+})
 
 it('is paid for a payment beside which the thief has put an unsigned one', async () => {
   const { auditor } = await afterShowing({ amount: 2n, isGenuine: true, steal: (...both) => [both] })

@@ -27,7 +27,7 @@ import type { Identity } from '../shared/identity.ts'
 import { type PresentedPayment, paymentDigest, userPaymentToJson } from '../shared/payment.ts'
 import { admit, identify, openAccount, revoke } from './bank.ts'
 import { BankWorld, type Founded, foundBank } from './bank-world.ts'
-import { payWith, type PaymentParts as SignedParts, writeHome } from './homes.ts'
+import { payWith, restoreCopy, type PaymentParts as SignedParts, writeHome } from './homes.ts'
 
 export interface TestUser {
   readonly identity: Identity
@@ -94,6 +94,18 @@ export class AuditorWorld extends BankWorld {
       checks,
     })
     return this.serve(home.name, server)
+  }
+
+  /** Restores the bank from its copy once it has told the auditor what it has paid, and lets the auditor notice. */
+  restoreBankWhenAsked({ outbox }: Auditor): void {
+    const { paidAt } = outbox
+    outbox.paidAt = async (...asked) => {
+      outbox.paidAt = paidAt
+      const paid = await outbox.paidAt(...asked)
+      await this.restartBank(restoreCopy)
+      await outbox.askBanks()
+      return paid
+    }
   }
 
   /** Creates a user with this many tokens. */
