@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
-import { eventually } from '../../node/testing/waiting.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { AuditorWorld, type TestUser } from '../testing/auditor.ts'
 import { identify, revoke } from '../testing/bank.ts'
@@ -88,6 +88,20 @@ it('a new key gets no credit while the old one has some', async () => {
   const second = await withNewKey(first.identity.certificate.name, [first])
   expect((await world.buy(auditor, first, first.tokens.map(altered))).said).toBe('approved')
   expect((await world.buy(auditor, second, second.tokens)).said).toBe('pending')
+})
+
+it.for(['auditor', 'auditor-2'])('a new key loses credit by a later verdict on the old one at %s', async name => {
+  const auditor = await open()
+  const cheated = name === 'auditor' ? auditor : await world.auditor({ trust }, undefined, name)
+  if (cheated !== auditor) opened.push(cheated)
+  const first = await world.user(3)
+  const second = await withNewKey(first.identity.certificate.name, [first])
+  await world.buy(cheated, first, first.tokens.map(altered))
+  // too late, so that the new key gets a queue but no verdict of its own
+  await world.buy(auditor, second, second.tokens, { details: { deadline: Date.now() - 1 } })
+  expect(auditor.queues.state(second.key)).toMatchObject({ blockSize: 10 })
+  await cheated.queues.flush()
+  await until(() => auditor.queues.state(second.key)!.blockSize === 7)
 })
 
 it('a block that a start closes for a new key is submitted once', async () => {

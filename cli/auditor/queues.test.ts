@@ -4,9 +4,11 @@ import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { statementToText } from '../shared/authorization.ts'
+import * as decidedRecords from '../shared/decided-records.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, type Bought, said, type TestUser } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
@@ -45,13 +47,116 @@ async function recoverWith(copy: Database): Promise<Auditor> {
   return auditor
 }
 
-it('a flush ends the refusal of a block that had only a pending payment', async () => {
-  world.onClose(() => first.close())
+function refuseBlocks(): void {
   for (const validator of world.net.validators)
     validator.script = (frame, reply) => {
       if (frame.type === 'submit') reply({ type: 'error', code: 'certificate_dead', message: 'dead', hint: undefined })
       return frame.type === 'submit'
     }
+}
+
+function skipTime(ms: number): void {
+  const { now } = Date
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + ms)
+}
+
+it('a queue counts against its bank after a restart, and is sent if the limit has been lowered', async () => {
+  world.onClose(() => first.close())
+  await world.buy(first, user, user.tokens.slice(0, 3))
+  world.net.ledger.isHolding = true
+  await first.close()
+  const own = { ...first.home.own, bankLimits: new Map([['bank', 5n]]) }
+  first = await world.auditorAt({ ...first.home, own }, kept(store))
+  expect(first.queues.state(user.key)).toMatchObject({ block: { tokens: 3 } })
+  expect((await world.buy(first, user, user.tokens.slice(3, 6))).said).toBe('declined bank_limit')
+  expect((await world.buy(first, user, user.tokens.slice(3, 4))).said).toBe('approved')
+})
+
+it('a refused block is not sent again and again because its bank is near the limit', async () => {
+  world.onClose(() => first.close())
+  refuseBlocks()
+  vi.spyOn(first.banks, 'isStrained').mockReturnValue(true)
+  await world.buy(first, user, user.tokens.slice(0, 1))
+  await until(() => first.queues.state(user.key)!.refusal)
+})
+
+it('each queue is sent when it is due, however busy the auditor is', async () => {
+  world.onClose(() => first.close())
+  const other = await world.user(1)
+  const buyDueIn = (buyer: TestUser, ms: number) => {
+    const token = buyer.tokens[0]!
+    return world.buy(first, buyer, [{ ...token, group: { ...token.group, payBy: Date.now() + ms } }])
+  }
+  await buyDueIn(user, 60_000)
+  await buyDueIn(other, 120_000)
+  skipTime(60_000)
+  await until(() => {
+    if (first.queues.state(user.key)!.queuedTokens === 0) return true
+    first.queues.noteTrust(other.key)
+    return false
+  })
+  expect(first.queues.state(other.key)).toMatchObject({ queuedTokens: 1 })
+  vi.restoreAllMocks()
+  skipTime(120_000)
+  await until(() => first.blockAnswer(other.key, 1))
+})
+
+/** Returns whether the user gets credit for a token under a key that replaces the first. */
+async function hasCreditWithNewKey(auditor: Auditor, successor: TestUser): Promise<boolean> {
+  vi.spyOn(auditor.book.people, 'replacedBy').mockImplementation(key => (key === successor.key ? [user.key] : []))
+  return (await world.buy(auditor, successor, successor.tokens)).said === 'approved'
+}
+
+it('a user gets no credit under any key, and a flush waits, until W after a verdict is known', async () => {
+  world.onClose(() => first.close())
+  const { book, queues } = first
+  const [successor, before] = [await world.user(1), book.trustState(user.key)]
+  // as if an earlier verdict of another auditor were still missing
+  const lagging = vi.spyOn(book, 'trustState').mockReturnValue(before)
+  await lastAnswer(first, (await world.buy(first, user, user.tokens.slice(0, 6))).digest)
+  const flushed = queues.flush(user.key).then(() => queues.state(user.key)!.last.number)
+  queues.noteTrust(user.key)
+  expect(await hasCreditWithNewKey(first, successor)).toBe(false)
+  expect((await world.buy(first, user, user.tokens.slice(6, 7))).said).toBe('pending')
+  lagging.mockRestore()
+  queues.noteTrust(user.key)
+  expect(await flushed).toBe(2)
+})
+
+it('a user who has used up the share of the ledger cannot keep a lost sale out of the queue', async () => {
+  const { payment } = await world.buy(first, user, user.tokens.slice(0, 5))
+  await first.outbox.settled()
+  const { context, intake, queues } = await recoverWith(createMemoryDatabase())
+  context.shares.count(user.key, 1e12)
+  await intake.present(world.presented(user, payment), world.vendor.certificate)
+  expect(queues.state(user.key)).toMatchObject({ queuedTokens: 5 })
+})
+
+it('a lost block is asked for until validators have it, and a new key gets no credit meanwhile', async () => {
+  const successor = await world.user(1)
+  await closeBlock()
+  const auditor = await recoverWith(createMemoryDatabase())
+  const asked = vi.spyOn(decidedRecords, 'lostRecord').mockRejectedValue(new MupibError('unreachable', 'not yet'))
+  world.net.ledger.release()
+  await until(() => asked.mock.calls.length > 0)
+  expect(await hasCreditWithNewKey(auditor, successor)).toBe(false)
+  asked.mockRestore()
+  await until(() => auditor.blockAnswer(user.key, 1))
+})
+
+it('a payment that was pending in an overtaken block gets its answer', async () => {
+  await closeBlock()
+  const auditor = await recoverWith(createMemoryDatabase())
+  const { digest } = await world.buy(auditor, user, user.tokens.slice(6))
+  await until(() => world.net.ledger.waitingRecords === 2)
+  world.net.ledger.release()
+  await until(() => auditor.context.store.payments.hasFinalAnswer(digest))
+  expect(await lastAnswer(auditor, digest)).toBe('approved')
+})
+
+it('a flush ends the refusal of a block that had only a pending payment', async () => {
+  world.onClose(() => first.close())
+  refuseBlocks()
   const { digest } = await world.buy(first, user, user.tokens.slice(0, 6))
   expect(await lastAnswer(first, digest)).toBe('declined block_refused')
   await first.queues.flush()
@@ -94,8 +199,7 @@ async function approvedAfterCopy(): Promise<{ held: Bought; copy: Database }> {
   world.net.ledger.release()
   expect([held.said, await lastAnswer(first, held.digest)]).toEqual(['pending', 'approved'])
   await first.outbox.settled()
-  const { now } = Date
-  vi.spyOn(Date, 'now').mockImplementation(() => now() + 60_001)
+  skipTime(60_001)
   return { held, copy }
 }
 
