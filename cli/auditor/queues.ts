@@ -141,7 +141,6 @@ export class Queues {
     this.noteTrust(name)
     if (before?.state.isFlushing || user.idle.length > 0) this.#step(user, { type: 'flush', now: Date.now() })
     this.#planFlush(user)
-    this.#wakeIdle(user)
   }
 
   /** Validators that are a moment behind do not know yet that the block is decided, so it asks until they do. */
@@ -412,8 +411,8 @@ export class Queues {
     this.#flushAt = Number.POSITIVE_INFINITY
     const now = Date.now()
     for (const user of this.#users.values()) {
-      const { queue, isFlushing, refusal } = user.state
-      if (isFlushing || refusal !== undefined) continue
+      const { queue, refusal } = user.state
+      if (refusal !== undefined) continue
       if (queue.some(({ facts }) => sendBy(facts) <= now)) this.#step(user, { type: 'flush', now })
       else this.#planFlush(user)
     }
