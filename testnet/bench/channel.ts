@@ -1,5 +1,4 @@
 // Measures payments per second in one channel, from a wallet in this process to a vendor of a local network.
-import * as path from 'node:path'
 import { payIn } from '../../cli/channel/paying.ts'
 import { WalletChannels } from '../../cli/channel/wallet-channels.ts'
 import { readJson } from '../../cli/shared/files.ts'
@@ -9,9 +8,8 @@ import { limits } from '../../proto/limits.ts'
 import { openMarket, openUser } from '../load/market.ts'
 import { restartActor } from '../network/control.ts'
 import { type Actor, actorNamed, writeJson } from '../network/folders.ts'
-import { type Progress, upNetwork } from '../network/network.ts'
+import { onScratchNetwork, type Progress } from '../network/network.ts'
 import { cpuSeconds } from '../network/process-table.ts'
-import { inScratch } from '../shared/scratch.ts'
 import type { BenchRow } from './row.ts'
 
 /** One vendor per measurement. `ahead`: units paid before they are served. */
@@ -33,9 +31,8 @@ async function restartWith(till: Actor, lockBatch: number): Promise<number> {
 
 /** Returns payments per second and the CPU time of both sides, measuring each way to pay for an equal part of the time. */
 export function benchChannel(seconds: number, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
-  return inScratch('bench', async folder => {
-    const vendors = tills.map(({ name }) => name)
-    const network = await upNetwork(path.join(folder, 'net'), { validators: 1, vendors }, progress, signal)
+  const vendors = tills.map(({ name }) => name)
+  return onScratchNetwork({ validators: 1, vendors }, progress, signal, async network => {
     const ending = new AbortController()
     try {
       const home = await openUser(openMarket(network.files), 'client', BigInt(tills.length * payments))
@@ -64,7 +61,6 @@ export function benchChannel(seconds: number, progress: Progress, signal: AbortS
       return rows
     } finally {
       ending.abort()
-      await network.stop()
     }
   })
 }

@@ -1,6 +1,5 @@
 // Measures how long a till's claims take if all of its channels end at once. Its limit on channels assumes 50 ms for each
 // (cli/vendor/channel-offers.ts).
-import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { payIn } from '../../cli/channel/paying.ts'
 import { WalletChannels } from '../../cli/channel/wallet-channels.ts'
@@ -9,8 +8,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Operator, openMarket, openUser, tillOperator } from '../load/market.ts'
 import { actorNamed } from '../network/folders.ts'
-import { type Progress, upNetwork } from '../network/network.ts'
-import { inScratch } from '../shared/scratch.ts'
+import { onScratchNetwork, type Progress } from '../network/network.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 
 const vendor = 'till'
@@ -48,8 +46,7 @@ async function claimed(till: Operator, channel: Digest, signal: AbortSignal): Pr
 /** Opens channels for `seconds`, up to 576, and returns the time from the end of all to their settlement. */
 export function benchClaims(options: BenchOptions, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
   const { validators, seconds } = options
-  return inScratch('bench', async folder => {
-    const network = await upNetwork(path.join(folder, 'net'), { validators, vendors: [vendor] }, progress, signal)
+  return onScratchNetwork({ validators, vendors: [vendor] }, progress, signal, async network => {
     const wallets: WalletChannels[] = []
     try {
       const market = openMarket(network.files)
@@ -77,7 +74,6 @@ export function benchClaims(options: BenchOptions, progress: Progress, signal: A
       ]
     } finally {
       await Promise.all(wallets.map(wallet => wallet.close()))
-      await network.stop()
     }
   })
 }

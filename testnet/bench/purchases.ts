@@ -1,13 +1,11 @@
 // Measures purchases through bank, auditor and vendors: the highest rate, and the latency at a quarter of it.
-import * as path from 'node:path'
 import { rounded } from '../../cli/shared/statistics.ts'
 import { type CustomerPlan, closeAll, openCustomers } from '../load/customers.ts'
 import { type Market, openMarket } from '../load/market.ts'
 import { type Customer, shop } from '../load/shop.ts'
 import type { Outcome } from '../load/shopper.ts'
 import type { Purchase } from '../load/trace/trace.ts'
-import { numbered, type Progress, type RunningNetwork, upNetwork } from '../network/network.ts'
-import { inScratch } from '../shared/scratch.ts'
+import { numbered, onScratchNetwork, type Progress, type RunningNetwork } from '../network/network.ts'
 import { pause } from '../shared/waiting.ts'
 import { measure } from './bench-network.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
@@ -76,8 +74,7 @@ export function benchPurchases(
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  return inScratch('bench', async folder => {
-    const network = await upNetwork(path.join(folder, 'net'), { validators, auditors, vendors }, progress, signal)
+  return onScratchNetwork({ validators, auditors, vendors }, progress, signal, async network => {
     let customers: readonly Customer[] = []
     try {
       const market = openMarket(network.files)
@@ -109,7 +106,6 @@ export function benchPurchases(
       ]
     } finally {
       await closeAll(customers)
-      await network.stop()
     }
   })
 }

@@ -9,7 +9,7 @@ import { quoted } from '../../cli/shared/advice.ts'
 import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
 import { checkFree } from '../../cli/shared/output-paths.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { reapAbandoned } from '../shared/scratch.ts'
+import { inScratch, reapAbandoned } from '../shared/scratch.ts'
 import { openAccounts } from './accounts.ts'
 import { startLimitMs, stopNetwork } from './control.ts'
 import { createNetwork, leftByMaking, type NetworkOptions } from './create.ts'
@@ -288,6 +288,24 @@ export async function upNetwork(
     await unlock()
     throw error
   }
+}
+
+/** Runs work on a new network that is gone afterwards, whatever happens. */
+export function onScratchNetwork<T>(
+  options: UpOptions,
+  progress: Progress,
+  signal: AbortSignal,
+  work: (network: RunningNetwork) => Promise<T>,
+): Promise<T> {
+  return inScratch('network', async folder => {
+    const network = await upNetwork(path.join(folder, 'net'), options, progress, signal)
+    try {
+      return await work(network)
+    } finally {
+      progress('stopping the network')
+      await network.stop()
+    }
+  })
 }
 
 /** Returns whom the authority has revoked or ended, if its folder tells. No validator would answer such a member, or say why. */

@@ -6,9 +6,8 @@ import { writeAtomic } from '../../../cli/shared/files.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { crashPayments } from '../../load/crash/crash-payments.ts'
-import { type Progress, upNetwork } from '../../network/network.ts'
+import { onScratchNetwork, type Progress } from '../../network/network.ts'
 import { SeededRandom } from '../../shared/random.ts'
-import { inScratch } from '../../shared/scratch.ts'
 import { pause } from '../../shared/waiting.ts'
 import { check } from '../checkers/index.ts'
 import type { EngineOptions, EngineRun } from '../engine.ts'
@@ -129,15 +128,10 @@ interface Part {
 const killingWallets = ({ validators, users, walletKills: kills }: Wanted): Part => ({
   name: 'wallet-kills',
   run: ({ seed, progress, signal }, counts) =>
-    inScratch('crash', async folder => {
-      const network = await upNetwork(path.join(folder, 'net'), { validators, vendors: 2 }, progress, signal)
-      try {
-        const result = await crashPayments(network.files, { seed, kills, users }, progress, signal)
-        Object.assign(counts, result.kills)
-        return { payments: result.purchases, problems: result.faults }
-      } finally {
-        await network.stop()
-      }
+    onScratchNetwork({ validators, vendors: 2 }, progress, signal, async ({ files }) => {
+      const result = await crashPayments(files, { seed, kills, users }, progress, signal)
+      Object.assign(counts, result.kills)
+      return { payments: result.purchases, problems: result.faults }
     }),
 })
 
