@@ -71,7 +71,7 @@ const manifestOf = (name: string, { validators, users }: Wanted, more: object): 
 /** Kills one or two processes of all, and starts them again. */
 const killing =
   (cycles: number, counts: Record<string, number>): FaultPhase =>
-  async ({ context }) => {
+  async context => {
     const { field, random, signal, progress } = context
     for (let done = 1; done <= cycles; done++) {
       signal.throwIfAborted()
@@ -89,10 +89,10 @@ const killing =
 /** Takes the power from all stores at once, and gives it back. */
 const losingPower =
   (cycles: number, counts: Record<string, number>): FaultPhase =>
-  async ({ context, observer }) => {
+  async context => {
     const { random, signal, progress } = context
     for (let done = 1; done <= cycles; done++) {
-      await atMost(verdictLimitMs, observer.nextDecision())
+      await atMost(verdictLimitMs, context.observer.nextDecision())
       await pause(random.integer(0, 2 * pauseMsMax), signal)
       signal.throwIfAborted()
       const begun = await beginFault(context, { action: 'powerLoss', nodes: ['all'] })
@@ -105,14 +105,14 @@ const losingPower =
 /** Flips a bit of one validator's store after the other, each time until it is back. */
 const flipping =
   (cycles: number, counts: Record<string, number>): FaultPhase =>
-  async ({ context, observer }) => {
+  async context => {
     const { field, random, signal, progress } = context
     for (let done = 1; done <= cycles; done++) {
-      await atMost(verdictLimitMs, observer.nextDecision())
+      await atMost(verdictLimitMs, context.observer.nextDecision())
       signal.throwIfAborted()
       const file = fileTypes[done % fileTypes.length]!
       const begun = await beginFault(context, { action: 'flipBit', nodes: [random.pick(field.validators)], file })
-      await atMost(verdictLimitMs, observer.nextDecision())
+      await atMost(verdictLimitMs, context.observer.nextDecision())
       await begun.end()
       if (!begun.text.startsWith(nothingDamaged)) counts[file] = (counts[file] ?? 0) + 1
       progress(`${done} of ${cycles} flips: ${begun.text}`)

@@ -46,6 +46,9 @@ const callTimeouts = 6
 /** Bounds for failure only, in milliseconds. */
 const nextVerdictLimitMs = 60_000
 
+/** The token of the rules that every link has without any fault. */
+const baseLinks = {}
+
 /** What a run has open, to be closed again in the reverse order. */
 type Cleanup = () => Promise<void>
 
@@ -55,20 +58,14 @@ interface RealOptions extends EngineOptions {
 }
 
 /** Everything that a run is made of once it stands. */
-export interface RealRun {
+export interface RealRun extends FaultContext {
   readonly manifest: Manifest
   readonly network: RunningNetwork
-  readonly field: Field
   readonly observer: Observer
-  readonly recorder: Recorder
-  readonly purchases: PurchaseLoad
   readonly probes: Probes
   /** Undefined if the file names none. */
   readonly channels: ChannelLoad | undefined
-  readonly context: FaultContext
   readonly adversaries: readonly string[]
-  /** Rules that every link has without any fault. */
-  readonly baseLinks: object
 }
 
 /** What is done in the fault phase; it resolves when the phase is over, and every fault has ended. */
@@ -125,7 +122,7 @@ function byzantineOf({ network }: Manifest, code: Readonly<Record<string, string
 }
 
 /** Lets adversaries that behaved well begin when their time has come, from now on. */
-async function beginMisbehaving({ manifest, field, context: { progress, signal } }: RealRun): Promise<void> {
+async function beginMisbehaving({ manifest, field, progress, signal }: RealRun): Promise<void> {
   const start = performance.now()
   const turns = Object.entries(manifest.network.byzantine).map(async ([node, entry]) => {
     const { from } = misbehaviourOf(entry)
@@ -156,16 +153,12 @@ async function diskTargets(manifest: Manifest, field: Field): Promise<string[]> 
   return field.resolve([...new Set(targets.map(target => (target === 'leader' ? 'validators' : target)))])
 }
 
-async function open(
-  manifest: Manifest,
-  options: RealOptions,
-  recorder: Recorder,
-  cleanups: Cleanup[],
-): Promise<RealRun> {
+async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[]): Promise<RealRun> {
   const { progress, signal, scratch, seed } = options
-  const { network: running, clients } = await openNetwork(manifest, options, cleanups)
+  const recorder = new Recorder()
+  const { network, clients } = await openNetwork(manifest, options, cleanups)
   const field = new Field(
-    running,
+    network,
     recorder,
     clients.map(({ name }) => name),
   )
@@ -179,33 +172,35 @@ async function open(
   const onDisks = await diskTargets(manifest, field)
   if (onDisks.length > 0) progress(`giving ${onDisks.length} processes disks of their own`)
   await Promise.all(onDisks.map(name => disks.attach(name)))
-  const network = openMarket(running.files)
-  const random = new SeededRandom(seed)
-  const links = new LinkBook(running.files.relay && RelayClient.of(running.files), field.validators)
-  const baseLinks = {}
+  const market = openMarket(network.files)
+  const links = new LinkBook(network.files.relay && RelayClient.of(network.files), field.validators)
   const { delay, jitter, kilobytesPerSecond } = manifest.network
   const speed = kilobytesPerSecond === undefined ? {} : { bytesPerSecond: kilobytesPerSecond * 1_000 }
   if (delay + jitter > 0 || kilobytesPerSecond !== undefined)
     await links.put(baseLinks, ruleAll(directionsOf(field.validators), { delayMs: delay, jitterMs: jitter, ...speed }))
   progress('users get certificates, accounts and tokens')
-  const { purchases, probes } = await openLoads(manifest, network, recorder, seed, cleanups)
+  const { purchases, probes } = await openLoads(manifest, market, recorder, seed, cleanups)
   const load = manifest.load.channels
-  const channels = load && new ChannelLoad(load, clients, network, field, recorder)
-  const context: FaultContext = {
+  const channels = load && new ChannelLoad(load, clients, market, field, recorder)
+  const run: RealRun = {
+    manifest,
+    network,
+    market,
     field,
+    observer,
+    recorder,
     links,
     disks,
-    recorder,
-    random,
-    network,
     purchases,
+    probes,
+    channels,
+    adversaries,
+    random: new SeededRandom(seed),
     progress,
     signal,
     snapshots: new Map(),
     lost: new Set(),
   }
-  const parts = { manifest, network: running, field, observer, recorder, purchases, probes, channels }
-  const run = { ...parts, context, adversaries, baseLinks }
   field.inspect = name => readPromises(run, name)
   return run
 }
@@ -243,31 +238,32 @@ async function openLoads(
   return { purchases, probes }
 }
 
-async function warmUp({ manifest, context, field }: RealRun, { scratch, signal }: RealOptions): Promise<void> {
+async function warmUp(run: RealRun): Promise<void> {
+  const { manifest, field, signal } = run
   const { warmUp: lengthMs } = manifest.phases
   const start = performance.now()
   const targets = manifest.faults.filter(({ action }) => action === 'oldSnapshot').flatMap(targetsOf)
   if (targets.length > 0) {
     await whenPassed(start, lengthMs / 2, signal)
     const names = await field.resolve(targets.map(target => (target === 'leader' ? 'validators' : target)))
-    for (const name of names) await takeSnapshot(context, path.join(scratch, 'network', 'snapshots'), name)
+    for (const name of names) await takeSnapshot(run, name)
   }
   await whenPassed(start, lengthMs, signal)
 }
 
 /** Stops all faults, whatever they are, and puts right what they left. */
-async function heal({ context, field, baseLinks }: RealRun): Promise<void> {
-  await context.links.healAllBut(baseLinks)
+async function heal(run: RealRun): Promise<void> {
+  const { field, links } = run
+  await links.healAllBut(baseLinks)
   for (const name of field.parties) if (clockShiftOf(field.actor(name))) setClock(field.actor(name), {})
   for (const name of field.validators) field.launchAs(name, undefined)
   // a bank finds out only with its next record; the end of the run may break this off
-  field.onBehind = name => void bringBack(context, name).catch(unlessBug)
-  await Promise.all(field.parties.map(name => bringBack(context, name)))
+  field.onBehind = name => void bringBack(run, name).catch(unlessBug)
+  await Promise.all(field.parties.map(name => bringBack(run, name)))
 }
 
-async function conduct(run: RealRun, options: RealOptions, breaking: FaultPhase): Promise<void> {
-  const { manifest, recorder, observer, purchases, probes, channels } = run
-  const { progress, signal } = options
+async function conduct(run: RealRun, breaking: FaultPhase): Promise<void> {
+  const { manifest, recorder, observer, purchases, probes, channels, progress, signal } = run
   const { phases } = manifest
   progress('warm-up: payments begin')
   recorder.begin()
@@ -275,7 +271,7 @@ async function conduct(run: RealRun, options: RealOptions, breaking: FaultPhase)
   purchases.start()
   probes.start()
   await channels?.start()
-  await warmUp(run, options)
+  await warmUp(run)
   recorder.see({ type: 'phase', phase: 'faults' })
   await Promise.all([breaking(run), beginMisbehaving(run)])
   progress('all faults stop; whoever is away comes back')
@@ -284,21 +280,23 @@ async function conduct(run: RealRun, options: RealOptions, breaking: FaultPhase)
   const since = performance.now()
   const decided = observer.nextDecision().then(() => performance.now() - since)
   // without probes, users would go on buying until one of them has filled a block
-  if (manifest.load.probes === 0) flushAll(run.context.network).catch(unlessBug)
+  if (manifest.load.probes === 0) flushAll(run.market).catch(unlessBug)
   const verdict = await atMost(nextVerdictLimitMs, decided)
   progress(
     verdict === undefined
       ? `no verdict within ${nextVerdictLimitMs / 1_000} s`
       : `the next verdict came ${Math.round(verdict)} ms after the faults`,
   )
-  if (verdict !== undefined) await finishCertifying(run.context).then(() => finishStoreChecks(run.context))
+  if (verdict !== undefined) await finishCertifying(run).then(() => finishStoreChecks(run))
   await whenPassed(since, phases.settle, signal)
-  await settle(run, verdict !== undefined, options)
+  const books = await settle(run, verdict !== undefined)
+  await finishReading(run, books)
 }
 
-const asInFile: FaultPhase = async ({ manifest: { faults, phases }, context }) => {
-  context.progress(`faults: ${faults.length} in ${phases.faults / 1_000} s`)
-  await runFaults(context, faults, phases.faults)
+const asInFile: FaultPhase = async run => {
+  const { faults, phases } = run.manifest
+  run.progress(`faults: ${faults.length} in ${phases.faults / 1_000} s`)
+  await runFaults(run, faults, phases.faults)
 }
 
 /** The experiment on real processes. */
@@ -316,11 +314,8 @@ export async function runReal(manifest: Manifest, options: EngineOptions, breaki
   const scratch = await openScratch('experiment')
   const cleanups: Cleanup[] = []
   const work = async (): Promise<EngineRun> => {
-    const recorder = new Recorder()
-    const own = { ...options, scratch: scratch.folder }
-    const run = await open(manifest, own, recorder, cleanups)
-    await conduct(run, own, breaking)
-    await finishReading(run, options)
+    const run = await open(manifest, { ...options, scratch: scratch.folder }, cleanups)
+    await conduct(run, breaking)
     return {
       engine: 'real',
       seed: options.seed,
@@ -329,11 +324,11 @@ export async function runReal(manifest: Manifest, options: EngineOptions, breaki
       durationMs: Math.round(performance.now() - start),
       validators: run.field.validators,
       adversaries: run.adversaries,
-      lost: [...run.context.lost],
+      lost: [...run.lost],
       timeoutMs: manifest.network.timeout,
       redialCapMs: networkLimits.redialCapMs,
       linkMs: manifest.network.delay + manifest.network.jitter,
-      history: recorder.history,
+      history: run.recorder.history,
     }
   }
   const working = work()

@@ -16,7 +16,6 @@ import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
 import { doubtedIn, stolenIn } from '../checkers/inquiry.ts'
-import type { EngineOptions } from '../engine.ts'
 import type { HistoryEvent } from '../history.ts'
 import { changesCertificate, isLossOf } from '../manifest.ts'
 import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
@@ -34,11 +33,8 @@ const readsAtOnce = 4
 const bookReadsMax = 4
 const bookPauseMs = 2_000
 
-/** What was read while everything still ran, by run. */
-const seenBooks = new WeakMap<RealRun, BooksSeen>()
-
-function marketOf({ context: { network }, field }: RealRun): Market {
-  return { ...network, auditors: new Map([...network.auditors].filter(([name]) => !field.removed.has(name))) }
+function marketOf({ market, field }: RealRun): Market {
+  return { ...market, auditors: new Map([...market.auditors].filter(([name]) => !field.removed.has(name))) }
 }
 
 /** Returns the tills that still wait for an auditor when every payment has had its time. */
@@ -55,15 +51,15 @@ async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[
   }
 }
 
-/** Finishes what is open, waits until all have caught up, and reads what the running processes say. */
-export async function settle(run: RealRun, isDeciding: boolean, { progress, signal }: EngineOptions): Promise<void> {
-  const { purchases, probes, recorder, channels } = run
+/** Finishes what is open, waits until all have caught up, and reads what the running processes say. Returns the books, if they can be counted. */
+export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSeen | undefined> {
+  const { purchases, probes, recorder, channels, progress } = run
   progress('no more payments; what is open is finished')
   // from a network that decides nothing there is nothing to wait for
   const limitMs = isDeciding ? drainLimitMs : hopelessLimitMs
   const flush = (): Promise<boolean> => flushAll(marketOf(run), hopelessLimitMs)
   const [isIdle] = await Promise.all([purchases.drain(limitMs, flush), probes.drain(limitMs)])
-  const leave = (what: string): void => {
+  const leave = (what: string): undefined => {
     progress(what)
     recorder.see({ type: 'unfinished', what })
   }
@@ -84,31 +80,24 @@ export async function settle(run: RealRun, isDeciding: boolean, { progress, sign
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
   if (!(await atMost(limitMs, checked))) leave('a restored wallet has unchecked tokens')
   if (!(await allCaughtUp(run))) progress('some validators do not catch up')
-  await watchRest(run, signal)
+  await watchRest(run)
   recorder.see({ type: 'phase', phase: 'settled' })
   await finalReads(run)
   const since = recorder.now - Date.now()
   for (const { at, ...verdict } of await readVerdicts(marketOf(run))) recorder.see(verdict, at + since)
-  if (!isFlushed) {
-    leave('an auditor has open transfers: the books are not counted')
-    return
-  }
-  try {
-    seenBooks.set(run, await agreedBooks(run, signal))
-  } catch (error) {
-    leave(`the books are not counted: ${unlessBug(error).message}`)
-  }
+  if (!isFlushed) return leave('an auditor has open transfers: the books are not counted')
+  return agreedBooks(run).catch(error => leave(`the books are not counted: ${unlessBug(error).message}`))
 }
 
 /** Has operators pay the approvals that their auditors doubt, if they have reason to. */
-async function payDoubted(run: RealRun, signal: AbortSignal): Promise<void> {
+async function payDoubted(run: RealRun): Promise<void> {
   const { faults, load } = run.manifest
   for (const [name, auditor] of marketOf(run).auditors) {
     if (!changesCertificate(faults, name) || !faults.some(fault => isLossOf(name, fault))) continue
     const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
     const doubted = listed.filter(({ isBooked, vendor }) => !isBooked && vendor !== Accomplice.vendor)
     // they cannot be paid sooner
-    if (doubted.length > 0) await pause(load.deadline + signingMsMax, signal)
+    if (doubted.length > 0) await pause(load.deadline + signingMsMax, run.signal)
     for (const { payment } of doubted) {
       await auditor('POST', `/frozen/${payment}/pay`, {})
       run.recorder.see({ type: 'doubted', payment })
@@ -117,18 +106,18 @@ async function payDoubted(run: RealRun, signal: AbortSignal): Promise<void> {
 }
 
 /** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
-async function agreedBooks(run: RealRun, signal: AbortSignal): Promise<BooksSeen> {
-  const { context, purchases } = run
+async function agreedBooks(run: RealRun): Promise<BooksSeen> {
+  const { lost, purchases, signal } = run
   for (let attempt = 1; ; attempt++) {
     const all = await readBooks(marketOf(run), purchases, run.field.revoked, doubtedIn(run.recorder), signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
-      [...context.lost].some(till => name.startsWith(`${till} has delivered`))
+      [...lost].some(till => name.startsWith(`${till} has delivered`))
     const books = { ...all, accounts: all.accounts.filter(account => !isLost(account)) }
     const isAgreed = books.accounts.every(({ left, right, fault }) => left === right && fault === undefined)
     if (isAgreed || attempt === bookReadsMax) return books
     await pause(bookPauseMs, signal)
-    await payDoubted(run, signal)
+    await payDoubted(run)
   }
 }
 
@@ -136,8 +125,8 @@ const honestOf = ({ field, adversaries }: RealRun): string[] =>
   field.validators.filter(name => !adversaries.includes(name))
 
 async function allCaughtUp(run: RealRun): Promise<boolean> {
-  const { field, context } = run
-  const names = honestOf(run).filter(name => !context.lost.has(name) || field.isRunning(name))
+  const { field, lost } = run
+  const names = honestOf(run).filter(name => !lost.has(name) || field.isRunning(name))
   const deadline = performance.now() + catchUpLimitMs
   for (;;) {
     const heights = await Promise.all(names.map(async name => (await field.status(name))?.height))
@@ -148,8 +137,8 @@ async function allCaughtUp(run: RealRun): Promise<boolean> {
 }
 
 /** Counts the views that pass while nobody asks for anything. */
-async function watchRest(run: RealRun, signal: AbortSignal): Promise<void> {
-  const { field, recorder, manifest } = run
+async function watchRest(run: RealRun): Promise<void> {
+  const { field, recorder, manifest, signal } = run
   const { rest: ms } = manifest.phases
   if (ms === undefined) return
   const statuses = () => Promise.all(honestOf(run).map(name => field.status(name)))
@@ -217,8 +206,8 @@ async function readTheRest(run: RealRun, node: string): Promise<void> {
 }
 
 /** Stops everything, reads the stores, and completes the history. */
-export async function finishReading(run: RealRun, { progress }: EngineOptions): Promise<void> {
-  const { field, observer, recorder, network, purchases, probes } = run
+export async function finishReading(run: RealRun, books: BooksSeen | undefined): Promise<void> {
+  const { field, observer, recorder, network, purchases, probes, progress } = run
   await observer.end()
   await probes.close()
   await purchases.close()
@@ -250,7 +239,6 @@ export async function finishReading(run: RealRun, { progress }: EngineOptions): 
     for (const { height, at } of blocks) firstSeen.set(height, Math.min(at, firstSeen.get(height) ?? at))
     for (const { verdicts: _, ...record } of chain.records)
       recorder.see({ type: 'record', ...record }, firstSeen.get(record.height) ?? recorder.now)
-    const books = seenBooks.get(run)
     if (books) {
       recorder.see({
         type: 'money',

@@ -142,9 +142,9 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
 }
 
 /** The accomplice tries to collect, and the auditor's operator cancels whatever the theft has frozen. */
-async function cancelFrozen({ network, recorder }: FaultContext, name: string, accomplice: Accomplice): Promise<void> {
-  const paid = await accomplice.collect(network, name)
-  const auditor = network.auditors.get(name)!
+async function cancelFrozen({ market, recorder }: FaultContext, name: string, accomplice: Accomplice): Promise<void> {
+  const paid = await accomplice.collect(market, name)
+  const auditor = market.auditors.get(name)!
   const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
   // the others are paid once the books show that their vendors have delivered
   const frozen = listed.filter(({ isBooked, vendor }) => isBooked || vendor === Accomplice.vendor)
@@ -160,7 +160,7 @@ export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, acc
   const accomplice = hasAccomplice && owner.kind === 'auditor' ? await Accomplice.create(field.files) : undefined
   if (accomplice) field.lastSteps.push(() => cancelFrozen(context, member, accomplice))
   const openUser = () => purchases.addCheat('baiter', member)
-  const baiter = bait && owner.kind === 'auditor' ? new Baiter(context.network, openUser) : undefined
+  const baiter = bait && owner.kind === 'auditor' ? new Baiter(context.market, openUser) : undefined
   if (baiter) field.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
   const theft = { owner, users: purchases.honest, tricks, accomplice, baiter, random, onRecord }
   field.robbed.add(member)

@@ -15,7 +15,7 @@ export interface FaultContext {
   readonly disks: Disks
   readonly recorder: Recorder
   readonly random: SeededRandom
-  readonly network: Market
+  readonly market: Market
   readonly purchases: PurchaseLoad
   readonly progress: (line: string) => void
   readonly signal: AbortSignal

@@ -156,9 +156,9 @@ function validatorAddresses(field: Field): { host: string; port: number }[] {
 }
 
 async function openFlood(context: FaultContext, by: string, what: string, signer?: string): Promise<Flood> {
-  const { field, network } = context
+  const { field, market } = context
   if (by === 'auditor') return what === 'claims' ? floodOfClaims(field, signer) : floodOfRecords(context, what)
-  if (by === 'user') return floodOfRequests(field, await openUser(network, 'flooding-user', 1n))
+  if (by === 'user') return floodOfRequests(field, await openUser(market, 'flooding-user', 1n))
   if (what === 'requests') return floodOfRequests(field)
   return what === 'identities' ? floodOfIdentities(field) : floodOfConnections(validatorAddresses(field))
 }

@@ -177,10 +177,10 @@ async function lastViewOf({ field }: FaultContext, name: string): Promise<number
 }
 
 /** Copies the store of a process, which is stopped for it. */
-export async function takeSnapshot(context: FaultContext, folder: string, name: string): Promise<void> {
+export async function takeSnapshot(context: FaultContext, name: string): Promise<void> {
   const { field, snapshots } = context
   await field.restart(name, async () => {
-    const copy = path.join(folder, name)
+    const copy = path.join(field.files.dir, 'snapshots', name)
     fs.cpSync(field.storeOf(name), copy, { recursive: true, filter: source => path.basename(source) !== 'lost+found' })
     snapshots.set(name, { copy, view: await lastViewOf(context, name) })
   })

@@ -71,9 +71,9 @@ export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder
  * The operator debits what honest users have at their banks, so that their orders are refused, and deposits it again when
  * the fault ends. A call that fails is not repeated: the rules have to hold with any balance.
  */
-export const emptyAccounts: Begin<'emptyAccounts'> = async ({ purchases: { honest }, network, random }) => {
+export const emptyAccounts: Begin<'emptyAccounts'> = async ({ purchases: { honest }, market, random }) => {
   const empty = async ({ key: account, wallet }: WalletShopper) => {
-    const bank = network.banks.get(wallet.home.own.bank)!
+    const bank = market.banks.get(wallet.home.own.bank)!
     const { balance } = (await statementAt(bank, account)).account
     const cash = { account, amount: balance, reference: `emptied ${random.word()}` }
     await bank('POST', '/debits', cash)
