@@ -54,6 +54,13 @@ function fieldsOf(text: string): Fields | undefined {
   }
 }
 
+/** Returns the JSON lines of a file; none if there is no file. Leaves out one that a kill has cut off. */
+export function jsonLines<Line = Fields>(file: string): Line[] {
+  if (!fs.existsSync(file)) return []
+  const lines = fs.readFileSync(file, 'utf8').split('\n')
+  return lines.flatMap(text => fieldsOf(text) ?? []) as Line[]
+}
+
 /** Sorts by time; a line without one stays behind the line that it follows. */
 export function inOrder(lines: readonly LogLine[]): LogLine[] {
   const latest = new Map<string, string>()

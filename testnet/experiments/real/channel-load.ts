@@ -12,11 +12,11 @@ import {
 import type { Market } from '../../load/market.ts'
 import { stopActor } from '../../network/control.ts'
 import { type Actor, actorNamed, clientActor, type NetworkFiles, withVendor } from '../../network/folders.ts'
+import { jsonLines } from '../../network/logs.ts'
 import { type Progress, type RunningNetwork, startServices } from '../../network/network.ts'
 import type { StartedProcess } from '../../network/start-process.ts'
 import { pause } from '../../shared/waiting.ts'
 import type { Field } from './field.ts'
-import { jsonLines } from './reading.ts'
 import type { Recorder } from './recorder.ts'
 
 /** What settling takes beyond the longest channels, in milliseconds: a bound for failure only. */
@@ -126,4 +126,4 @@ export class ChannelLoad {
   }
 }
 
-const linesOf = ({ folder }: Actor): SeenLine[] => [...jsonLines(seenFileOf(folder))] as SeenLine[]
+const linesOf = ({ folder }: Actor): SeenLine[] => jsonLines(seenFileOf(folder))

@@ -1,6 +1,5 @@
 // The end of a run: what is open is finished, everybody catches up, and then everything is read: first from the running nodes, then from their files.
 
-import * as fs from 'node:fs'
 import { signingMsMax } from '../../../cli/auditor/doubted-approvals.ts'
 import type { FrozenTransfer } from '../../../cli/auditor/frozen-transfers.ts'
 import { openBankHome } from '../../../cli/bank/home.ts'
@@ -13,6 +12,7 @@ import type { Market } from '../../load/market.ts'
 import { answerDigest } from '../../load/probes.ts'
 import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
+import { jsonLines } from '../../network/logs.ts'
 import { pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
 import { doubtedIn, stolenIn } from '../checkers/inquiry.ts'
@@ -301,19 +301,6 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
       if (!isBug) continue
       const text = `${msg ?? ''} ${(error ?? err)?.message ?? event ?? ''}`.trim()
       recorder.see({ type: 'bug', node: name, text, ...(event === 'split' && { shows: 'I1' }) })
-    }
-  }
-}
-
-/** Every line of a file that is JSON; none if there is no file. */
-export function* jsonLines(file: string): Generator<unknown> {
-  if (!fs.existsSync(file)) return
-  for (const text of fs.readFileSync(file, 'utf8').split('\n')) {
-    if (!text.startsWith('{')) continue
-    try {
-      yield JSON.parse(text)
-    } catch {
-      // the last line of a process that was killed while it wrote
     }
   }
 }

@@ -1,6 +1,5 @@
 // A network that somebody runs by hand, as a run to be checked and reported: from its validators' logs, and from their pages if they still answer.
 
-import * as fs from 'node:fs'
 import * as path from 'node:path'
 import * as z from 'zod'
 import { readPage } from '../../../cli/shared/http.ts'
@@ -11,6 +10,7 @@ import { networkLimits } from '../../../node/p2p/limits.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Verdict } from '../../../proto/verdict.ts'
 import type { Actor, NetworkFiles } from '../../network/folders.ts'
+import { jsonLines } from '../../network/logs.ts'
 import { type ActorStatus, networkStatus } from '../../network/status.ts'
 import type { EngineRun } from '../engine.ts'
 import type { HistoryEvent, Seen } from '../history.ts'
@@ -31,19 +31,10 @@ interface LogLine {
 
 /** Lines of another kind, and one that is cut off, are passed over. */
 function logOf({ logFile }: Actor): LogLine[] {
-  if (!fs.existsSync(logFile)) return []
-  return fs
-    .readFileSync(logFile, 'utf8')
-    .split('\n')
-    .flatMap((text): LogLine[] => {
-      try {
-        const line = JSON.parse(text) as Record<string, unknown>
-        const at = Date.parse(String(line.time))
-        return typeof line.event === 'string' && !Number.isNaN(at) ? [{ ...line, at, event: line.event }] : []
-      } catch {
-        return []
-      }
-    })
+  return jsonLines(logFile).flatMap(line => {
+    const at = Date.parse(String(line.time))
+    return typeof line.event === 'string' && !Number.isNaN(at) ? [{ ...line, at, event: line.event }] : []
+  })
 }
 
 const hex = z.string().refine(isDigest)

@@ -15,9 +15,9 @@ import { eventually } from '../../../node/testing/waiting.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { manifestSchema } from '../../experiments/manifest.ts'
 import { addChannelParties } from '../../experiments/real/channel-load.ts'
-import { jsonLines } from '../../experiments/real/reading.ts'
 import { bankOperator } from '../../network/accounts.ts'
 import { actorNamed, type NetworkFiles } from '../../network/folders.ts'
+import { jsonLines } from '../../network/logs.ts'
 import { upNetwork } from '../../network/network.ts'
 import { startProcess } from '../../network/start-process.ts'
 import { failureLimitMs } from '../../testing/networks.ts'
@@ -119,7 +119,7 @@ class Parties {
 
   /** What the client saw so far. */
   seen(): SeenLine[] {
-    return [...jsonLines(seenFileOf(this.#folder(this.pair.clients[0]!)))] as SeenLine[]
+    return jsonLines<SeenLine>(seenFileOf(this.#folder(this.pair.clients[0]!)))
   }
 
   isOver(): boolean {
@@ -128,7 +128,7 @@ class Parties {
 
   /** What was refused to either, by its code. */
   refusals(): string[] {
-    const till = [...jsonLines(actorNamed(this.#files, this.pair.till).logFile)] as { event?: string; code?: string }[]
+    const till = jsonLines<{ event?: string; code?: string }>(actorNamed(this.#files, this.pair.till).logFile)
     const denied = this.seen().flatMap(line => (line.type === 'denied' ? [line.code] : []))
     return [...denied, ...till.flatMap(({ event, code }) => (event === 'claim_failed' && code ? [code] : []))]
   }
