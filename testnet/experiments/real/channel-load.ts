@@ -1,5 +1,7 @@
 // The channels of a real run: a till and clients as processes of their own, beside the network.
-import { ChannelBook } from '../../load/channels/book.ts'
+
+import type { Digest } from '../../../proto/hash.ts'
+import { readChannelBooks } from '../../load/channels/book.ts'
 import { type SeenLine, seenFileOf } from '../../load/channels/client-process.ts'
 import {
   type ChannelGroup,
@@ -9,24 +11,18 @@ import {
   ratesOf,
   tillName,
 } from '../../load/channels/parties.ts'
-import type { Market } from '../../load/market.ts'
+import { tillOperator } from '../../load/market.ts'
 import { stopActor } from '../../network/control.ts'
 import { type Actor, actorNamed, clientActor, type NetworkFiles, withVendor } from '../../network/folders.ts'
 import { jsonLines } from '../../network/logs.ts'
 import { type Progress, type RunningNetwork, startServices } from '../../network/network.ts'
 import type { StartedProcess } from '../../network/start-process.ts'
 import { pause } from '../../shared/waiting.ts'
+import type { FaultContext } from './faults/fault.ts'
 import type { Field } from './field.ts'
-import type { Recorder } from './recorder.ts'
 
 /** What settling takes beyond the longest channels, in milliseconds: a bound for failure only. */
 const drainMarginMs = 30_000
-
-/** A network with what channels need. */
-export interface ChannelNetwork {
-  readonly network: RunningNetwork
-  readonly clients: readonly Actor[]
-}
 
 /** Adds tills, running, and clients with accounts and money, not running yet. */
 export async function addChannelParties(
@@ -34,7 +30,7 @@ export async function addChannelParties(
   groups: readonly ChannelGroup[],
   progress: Progress,
   signal: AbortSignal,
-): Promise<ChannelNetwork> {
+): Promise<RunningNetwork> {
   const grown = groups.reduce((files, group) => withVendor(files, group.till), network.files)
   const tills = new Map(groups.map(({ till, load }) => [till, tillActor(actorNamed(grown, till), load)]))
   const clients = groups.flatMap(group => group.clients.map(name => clientActor(grown, name)))
@@ -60,7 +56,7 @@ export async function addChannelParties(
     await stop()
     throw error
   }
-  return { network: { ...network, files, processes, stop }, clients }
+  return { ...network, files, processes, stop }
 }
 
 const tillActor = (actor: Actor, { vendor }: ChannelRates): Actor =>
@@ -68,62 +64,67 @@ const tillActor = (actor: Actor, { vendor }: ChannelRates): Actor =>
     ? actor
     : { ...actor, command: ['testnet', 'dishonest-vendor', '--dir', actor.folder, '--behaviour', vendor] }
 
-export class ChannelLoad {
-  readonly #load: ChannelRates
-  readonly #clients: readonly Actor[]
-  readonly #network: Market
-  readonly #field: Field
-  readonly #recorder: Recorder
-
-  constructor(load: ChannelRates, clients: readonly Actor[], network: Market, field: Field, recorder: Recorder) {
-    this.#load = load
-    this.#clients = clients
-    this.#network = network
-    this.#field = field
-    this.#recorder = recorder
-  }
-
-  /** Clients begin their first channels. */
-  async start(): Promise<void> {
-    await Promise.all(this.#clients.map(({ name }) => this.#field.start(name)))
-  }
-
-  /** Waits until all channels are over. True where they are. A revoked client never hears of that. */
-  async drain(): Promise<boolean> {
-    const { each, lasts, window } = this.#load
-    const deadline = performance.now() + each * (lasts + window) + drainMarginMs
-    const isOver = (client: Actor): boolean => linesOf(client).some(({ type }) => type === 'over')
-    while (!this.#clients.every(isOver)) {
-      if (performance.now() >= deadline)
-        return this.#clients.every(client => isOver(client) || this.#field.revoked.has(client.name))
-      await pause(250)
-    }
-    return true
-  }
-
-  /** The last unit of each channel that has arrived at its client. */
-  arrived(): ReadonlyMap<string, number> {
-    const last = new Map<string, number>()
-    for (const client of this.#clients)
-      for (const seen of linesOf(client))
-        if (seen.type === 'units') last.set(seen.channel, Math.max(seen.arrived, last.get(seen.channel) ?? 0))
-    return last
-  }
-
-  /** Writes down what clients, till and bank say of the channels. Throws where bank or till do not answer. */
-  async read(): Promise<void> {
-    const since = this.#recorder.now - Date.now()
-    const book = new ChannelBook((seen, at) => this.#recorder.see(seen, at))
-    for (const client of this.#clients)
-      for (const { time, ...seen } of linesOf(client)) book.note(client.name, seen, time + since)
-    const till = this.#field.actor(tillName)
-    for (const line of jsonLines(till.logFile)) {
-      const { event, channel, code, time } = line as Record<string, unknown>
-      const at = typeof time === 'number' ? time + since : undefined
-      if (event === 'claim_failed') book.refused(till.name, String(channel), String(code), at)
-    }
-    await book.close(this.#network, till, this.#clients, this.#field.revoked.has(tillName))
-  }
-}
+const clientsOf = ({ files }: Field): Actor[] => files.actors.filter(({ kind }) => kind === 'client')
 
 const linesOf = ({ folder }: Actor): SeenLine[] => jsonLines(seenFileOf(folder))
+
+/** Lets the clients begin their first channels. */
+export async function startChannels({ field }: FaultContext): Promise<void> {
+  await Promise.all(clientsOf(field).map(({ name }) => field.start(name)))
+}
+
+/** Waits until all channels are over. True if they are. A revoked client never hears of that. */
+export async function drainChannels({ field }: FaultContext, { each, lasts, window }: ChannelRates): Promise<boolean> {
+  const clients = clientsOf(field)
+  const isOver = (client: Actor): boolean => linesOf(client).some(({ type }) => type === 'over')
+  const deadline = performance.now() + each * (lasts + window) + drainMarginMs
+  while (!clients.every(isOver) && performance.now() < deadline) await pause(250)
+  return clients.every(client => isOver(client) || field.revoked.has(client.name))
+}
+
+const noUnits = { made: 0, arrived: 0, delivered: 0 }
+
+/** Returns, by channel, the last payment that its client has made and the last unit that has arrived there. */
+export function unitsOf({ field }: FaultContext): Map<Digest, typeof noUnits> {
+  const units = new Map<Digest, typeof noUnits>()
+  for (const seen of clientsOf(field).flatMap(linesOf)) {
+    if (seen.type !== 'units') continue
+    const { made, arrived } = units.get(seen.channel) ?? noUnits
+    units.set(seen.channel, { ...noUnits, made: Math.max(made, seen.made), arrived: Math.max(arrived, seen.arrived) })
+  }
+  return units
+}
+
+interface TillChannel {
+  readonly channel: Digest
+  readonly here: { readonly served: number }
+}
+
+/** Writes down what clients, till and bank say of the channels. Throws if bank or till do not answer. */
+export async function readChannels(context: FaultContext): Promise<void> {
+  const { field, recorder, market } = context
+  const till = field.actor(tillName)
+  const since = recorder.now - Date.now()
+  const lines = clientsOf(field).flatMap(linesOf)
+  for (const { time, ...seen } of lines)
+    if (seen.type === 'channel' || seen.type === 'denied') recorder.see(seen, time + since)
+  // the till repeats claims, but only the first refusal counts
+  const refusals = new Set<string>()
+  for (const line of jsonLines(till.logFile)) {
+    const { event, channel, code } = line as Record<'event' | 'channel' | 'code', string>
+    if (event !== 'claim_failed' || refusals.has(`${channel} ${code}`)) continue
+    refusals.add(`${channel} ${code}`)
+    recorder.see({ type: 'denied', channel, party: till.name, by: 'bank', code })
+  }
+  const units = unitsOf(context)
+  // a till does not take a revoked key for its operator's
+  if (!field.revoked.has(till.name)) {
+    const { channels } = await tillOperator(field.files, till)<{ channels: TillChannel[] }>('GET', '/channels')
+    for (const { channel, here } of channels)
+      units.set(channel, { ...noUnits, ...units.get(channel), delivered: here.served })
+  }
+  const agreed = lines.filter(line => line.type === 'channel')
+  await readChannelBooks(market.bank, [till, ...clientsOf(field)], agreed, seen => recorder.see(seen))
+  // last, because without the books every unit would look unpaid
+  for (const [channel, service] of units) recorder.see({ type: 'service', channel, ...service })
+}

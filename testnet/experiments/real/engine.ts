@@ -28,7 +28,7 @@ import type { Seen } from '../history.ts'
 import { type Manifest, newcomersOf } from '../manifest.ts'
 import { misbehaviourOf } from '../misbehaviour.ts'
 import { flushAll } from './books.ts'
-import { addChannelParties, ChannelLoad, type ChannelNetwork } from './channel-load.ts'
+import { addChannelParties, startChannels } from './channel-load.ts'
 import { Disks, disksMissing } from './disks.ts'
 import type { FaultContext } from './faults/fault.ts'
 import { runFaults, targetsOf } from './faults/index.ts'
@@ -63,8 +63,6 @@ export interface RealRun extends FaultContext {
   readonly network: RunningNetwork
   readonly observer: Observer
   readonly probes: Probes
-  /** Undefined if the file names none. */
-  readonly channels: ChannelLoad | undefined
   readonly adversaries: readonly string[]
 }
 
@@ -79,7 +77,7 @@ async function openNetwork(
   manifest: Manifest,
   { folder, scratch, seed, progress, signal, adversaryCode = {} }: RealOptions,
   cleanups: Cleanup[],
-): Promise<ChannelNetwork> {
+): Promise<RunningNetwork> {
   const { validators, banks, auditors, timeout, tokenLife, paymentTime, bytesPerDay } = manifest.network
   const dir = path.join(scratch, 'network')
   cleanups.push(async () => keepLogs(dir, path.join(folder, 'logs')))
@@ -104,9 +102,9 @@ async function openNetwork(
   }
   const network = await upNetwork(dir, options, progress, signal)
   cleanups.push(() => network.stop())
-  if (!manifest.load.channels) return { network, clients: [] }
+  if (!manifest.load.channels) return network
   const grown = await addChannelParties(network, [groupOf(manifest.load.channels)], progress, signal)
-  cleanups.push(() => grown.network.stop())
+  cleanups.push(() => grown.stop())
   return grown
 }
 
@@ -156,12 +154,8 @@ async function diskTargets(manifest: Manifest, field: Field): Promise<string[]> 
 async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[]): Promise<RealRun> {
   const { progress, signal, scratch, seed } = options
   const recorder = new Recorder()
-  const { network, clients } = await openNetwork(manifest, options, cleanups)
-  const field = new Field(
-    network,
-    recorder,
-    clients.map(({ name }) => name),
-  )
+  const network = await openNetwork(manifest, options, cleanups)
+  const field = new Field(network, recorder)
   cleanups.push(() => field.end())
   const adversaries = Object.keys(manifest.network.byzantine)
   const observer = new Observer(field, recorder, adversaries)
@@ -180,8 +174,6 @@ async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[
     await links.put(baseLinks, ruleAll(directionsOf(field.validators), { delayMs: delay, jitterMs: jitter, ...speed }))
   progress('users get certificates, accounts and tokens')
   const { purchases, probes } = await openLoads(manifest, market, recorder, seed, cleanups)
-  const load = manifest.load.channels
-  const channels = load && new ChannelLoad(load, clients, market, field, recorder)
   const run: RealRun = {
     manifest,
     network,
@@ -193,7 +185,6 @@ async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[
     disks,
     purchases,
     probes,
-    channels,
     adversaries,
     random: new SeededRandom(seed),
     progress,
@@ -263,14 +254,14 @@ async function heal(run: RealRun): Promise<void> {
 }
 
 async function conduct(run: RealRun, breaking: FaultPhase): Promise<void> {
-  const { manifest, recorder, observer, purchases, probes, channels, progress, signal } = run
+  const { manifest, recorder, observer, purchases, probes, progress, signal } = run
   const { phases } = manifest
   progress('warm-up: payments begin')
   recorder.begin()
   recorder.see({ type: 'phase', phase: 'warmUp' })
   purchases.start()
   probes.start()
-  await channels?.start()
+  await startChannels(run)
   await warmUp(run)
   recorder.see({ type: 'phase', phase: 'faults' })
   await Promise.all([breaking(run), beginMisbehaving(run)])

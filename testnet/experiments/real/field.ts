@@ -52,7 +52,6 @@ function unlessAbsent(error: unknown): void {
 export class Field {
   readonly files: NetworkFiles
   readonly validators: readonly string[]
-  readonly #clients: readonly string[]
   readonly #recorder: Recorder
   readonly #http = new Map<string, string>()
   readonly #turns = new Map<string, Promise<unknown>>()
@@ -81,12 +80,10 @@ export class Field {
   onBehind: ((name: string) => void) | undefined
   readonly #over = new AbortController()
 
-  /** `clients` are users whose channels run in processes of their own. */
-  constructor(network: RunningNetwork, recorder: Recorder, clients: readonly string[] = []) {
+  constructor(network: RunningNetwork, recorder: Recorder) {
     // one for each process that is starting
     setMaxListeners(0, this.#over.signal)
     this.files = network.files
-    this.#clients = clients
     this.validators = network.files.validators.map(({ name }) => name)
     this.#recorder = recorder
     this.#newcomers = new Set(this.files.auditors.flatMap(({ name }) => (network.processes.has(name) ? [] : [name])))
@@ -284,7 +281,7 @@ export class Field {
 
   /** Returns the store that faults of disks hit: the one that the process writes during a run. */
   writtenStoreOf(name: string): string {
-    const hasChannels = name === tillName || this.#clients.includes(name)
+    const hasChannels = name === tillName || this.actor(name).kind === 'client'
     return path.join(this.actor(name).folder, hasChannels ? 'channels' : 'store')
   }
 
@@ -332,8 +329,7 @@ export class Field {
 
   /** Validators, banks, auditors, vendors and clients of channels. */
   get parties(): readonly string[] {
-    const { validators, banks, auditors, vendors } = this.files
-    return [...[...validators, ...banks, ...auditors, ...vendors].map(({ name }) => name), ...this.#clients]
+    return this.files.actors.filter(({ kind }) => kind !== 'relay').map(({ name }) => name)
   }
 
   /** Waits, no longer than the limit, until the validator's state is one of these. */

@@ -10,6 +10,7 @@ import { openLevelDatabase } from '../../../node/storage/level-database.ts'
 import { bytesEqual, bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
+import { unitsOf } from './channel-load.ts'
 import type { RealRun } from './engine.ts'
 
 /** Reads a store; undefined if there is none, or its disk fails. */
@@ -56,13 +57,13 @@ function lackingAtAuditor(store: PaymentStore, { digest, authorization }: Paymen
     : []
 }
 
-async function lackingUnits({ channels }: RealRun, folder: string, network: string): Promise<string[]> {
-  const arrived = [...(channels?.arrived() ?? [])]
+async function lackingUnits(run: RealRun, folder: string, network: string): Promise<string[]> {
+  const arrived = [...unitsOf(run)]
   if (arrived.length === 0) return []
   const lacking = await reading(path.join(folder, 'channels'), network, async database => {
     const store = new ChannelStore(database)
     const held = await Promise.all(arrived.map(([channel]) => store.lastPayment(channel)))
-    return arrived.flatMap(([channel, index], at) =>
+    return arrived.flatMap(([channel, { arrived: index }], at) =>
       (held[at]?.index ?? 0) < index ? [`payment ${index} of channel ${channel}, whose unit has arrived`] : [],
     )
   })

@@ -19,6 +19,7 @@ import { doubtedIn, stolenIn } from '../checkers/inquiry.ts'
 import type { HistoryEvent } from '../history.ts'
 import { changesCertificate, isLossOf } from '../manifest.ts'
 import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
+import { drainChannels, readChannels } from './channel-load.ts'
 import type { RealRun } from './engine.ts'
 import { readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
 
@@ -53,7 +54,8 @@ async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[
 
 /** Finishes what is open, waits until all have caught up, and reads what the running processes say. Returns the books, if they can be counted. */
 export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSeen | undefined> {
-  const { purchases, probes, recorder, channels, progress } = run
+  const { purchases, probes, recorder, progress } = run
+  const { channels } = run.manifest.load
   progress('no more payments; what is open is finished')
   // from a network that decides nothing there is nothing to wait for
   const limitMs = isDeciding ? drainLimitMs : hopelessLimitMs
@@ -69,8 +71,8 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
     leave('payments through a removed auditor stay open')
   if (channels) {
     progress('channels come to their ends')
-    if (!(await channels.drain())) leave('some channels stay open')
-    await channels.read().catch(error => {
+    if (!(await drainChannels(run, channels))) leave('some channels stay open')
+    await readChannels(run).catch(error => {
       if (!isBankRevoked(recorder)) throw error
       leave(`the channels are not counted: ${unlessBug(error).message}`)
     })

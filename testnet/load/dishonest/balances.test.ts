@@ -223,13 +223,13 @@ test(
       // the others play while those whose channels come to an end by their time wait for it
       const every = pairs()
       for (const wave of [every.filter(waits), every.filter(pair => !waits(pair))]) {
-        const grown = await addChannelParties(network, wave, () => {}, signal)
-        ;({ network } = grown)
+        network = await addChannelParties(network, wave, () => {}, signal)
         stop = network.stop
-        const parties = wave.map(pair => new Parties(grown.network.files, pair))
+        const parties = wave.map(pair => new Parties(network.files, pair))
         before.push(...(await Promise.all(parties.map(each => each.balances()))))
         all.push(...parties)
-        await Promise.all(grown.clients.map(client => startProcess(client, failureLimitMs, signal)))
+        const clients = wave.map(pair => actorNamed(network.files, pair.clients[0]!))
+        await Promise.all(clients.map(client => startProcess(client, failureLimitMs, signal)))
       }
       await comesTo(() => all.filter(parties => !parties.isOver()).map(({ pair }) => pair.name), [])
       await comesTo(escrow, 0n)
