@@ -1,4 +1,4 @@
-// Waiting for time to pass, on whatever clock the program runs.
+// Waiting for time to pass, for a condition, or for many pieces of work, on whatever clock the program runs.
 
 /** Resolves when so many milliseconds have passed since `start` (of performance.now()); rejects with the signal's reason. */
 export function whenPassed(start: number, milliseconds: number, signal: AbortSignal): Promise<void> {
@@ -22,3 +22,17 @@ export function whenPassed(start: number, milliseconds: number, signal: AbortSig
 /** Resolves after so many milliseconds, or at once when the signal aborts; never rejects. */
 export const pause = (milliseconds: number, signal?: AbortSignal): Promise<void> =>
   whenPassed(performance.now(), milliseconds, signal ?? new AbortController().signal).catch(() => {})
+
+/** Asks again and again about what no event tells. Returns true when the condition holds, false if the limit passes first. */
+export async function holdsWithin(
+  limitMs: number,
+  everyMs: number,
+  condition: () => boolean | Promise<boolean>,
+): Promise<boolean> {
+  const deadline = performance.now() + limitMs
+  while (!(await condition())) {
+    if (performance.now() >= deadline) return false
+    await pause(everyMs)
+  }
+  return true
+}

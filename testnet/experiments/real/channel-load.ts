@@ -17,7 +17,7 @@ import { type Actor, actorNamed, clientActor, type NetworkFiles, withVendor } fr
 import { jsonLines } from '../../network/logs.ts'
 import { type Progress, type RunningNetwork, startServices } from '../../network/network.ts'
 import type { StartedProcess } from '../../network/start-process.ts'
-import { pause } from '../../shared/waiting.ts'
+import { holdsWithin } from '../../shared/waiting.ts'
 import type { FaultContext } from './faults/fault.ts'
 import type { Field } from './field.ts'
 
@@ -77,8 +77,7 @@ export async function startChannels({ field }: FaultContext): Promise<void> {
 export async function drainChannels({ field }: FaultContext, { each, lasts, window }: ChannelRates): Promise<boolean> {
   const clients = clientsOf(field)
   const isOver = (client: Actor): boolean => linesOf(client).some(({ type }) => type === 'over')
-  const deadline = performance.now() + each * (lasts + window) + drainMarginMs
-  while (!clients.every(isOver) && performance.now() < deadline) await pause(250)
+  await holdsWithin(each * (lasts + window) + drainMarginMs, 250, () => clients.every(isOver))
   return clients.every(client => isOver(client) || field.revoked.has(client.name))
 }
 

@@ -4,7 +4,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { promisify } from 'node:util'
 import { MupibError } from '../../../proto/errors.ts'
-import { pause } from '../../shared/waiting.ts'
+import { holdsWithin } from '../../shared/waiting.ts'
 import type { Field } from './field.ts'
 
 const run = promisify(execFile)
@@ -79,13 +79,9 @@ export class Disks {
   /** Mounts a disk anew, by which the file system replays its journal. Whoever used it must have ended, or be about to. Throws `timeout`. */
   async remount(name: string): Promise<void> {
     const disk = this.#disks.get(name)!
-    const deadline = performance.now() + releaseLimitMs
     // a process that a failing disk ended by itself can be in no list of processes any more, and its files still be open
-    while (!(await unmounted(disk))) {
-      if (performance.now() >= deadline)
-        throw new MupibError('timeout', `somebody still uses the disk ${disk.mount}`, { hint: 'fuser -vm tells who' })
-      await pause(retryMs)
-    }
+    if (!(await holdsWithin(releaseLimitMs, retryMs, () => unmounted(disk))))
+      throw new MupibError('timeout', `somebody still uses the disk ${disk.mount}`, { hint: 'fuser -vm tells who' })
     await mount(disk)
   }
 

@@ -24,7 +24,7 @@ import { type RunningNetwork, startServices } from '../../network/network.ts'
 import { processesOf } from '../../network/process-table.ts'
 import { errorInLog, type Launch, lastLogLines, type StartedProcess } from '../../network/start-process.ts'
 import { runProgram } from '../../shared/run-program.ts'
-import { pause } from '../../shared/waiting.ts'
+import { holdsWithin } from '../../shared/waiting.ts'
 import type { Recorder } from './recorder.ts'
 
 const statusLimitMs = 400
@@ -334,13 +334,12 @@ export class Field {
 
   /** Waits, no longer than the limit, until the validator's state is one of these. */
   async untilState(name: string, states: readonly string[], limitMs: number): Promise<string | undefined> {
-    const deadline = performance.now() + limitMs
-    for (;;) {
+    let reached: string | undefined
+    await holdsWithin(limitMs, 100, async () => {
       const status = await this.status(name)
-      if (status && states.includes(status.state)) return status.state
-      if (performance.now() >= deadline) return undefined
-      // a state of its own accord is told by no event
-      await pause(100)
-    }
+      reached = states.find(state => state === status?.state)
+      return reached !== undefined
+    })
+    return reached
   }
 }

@@ -13,7 +13,7 @@ import { answerDigest } from '../../load/probes.ts'
 import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { jsonLines } from '../../network/logs.ts'
-import { pause } from '../../shared/waiting.ts'
+import { holdsWithin, pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
 import { doubtedIn, stolenIn } from '../checkers/inquiry.ts'
 import type { HistoryEvent } from '../history.ts'
@@ -40,16 +40,15 @@ function marketOf({ market, field }: RealRun): Market {
 
 /** Returns the tills that still wait for an auditor when every payment has had its time. */
 async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[]> {
-  const endsAt = performance.now() + manifest.load.deadline + 2 * pauses.capMs
   let tills = field.files.vendors.map(({ name }) => name).filter(name => !field.revoked.has(name))
-  for (;;) {
+  await holdsWithin(manifest.load.deadline + 2 * pauses.capMs, againMs, async () => {
     const told = await Promise.all(
       tills.map(name => field.get<{ presented: number; waiting: number }>(name, '/status')),
     )
     tills = tills.filter((_, at) => told[at] && told[at].presented + told[at].waiting > 0)
-    if (tills.length === 0 || performance.now() >= endsAt) return tills
-    await pause(againMs)
-  }
+    return tills.length === 0
+  })
+  return tills
 }
 
 /** Finishes what is open, waits until all have caught up, and reads what the running processes say. Returns the books, if they can be counted. */
@@ -129,13 +128,10 @@ const honestOf = ({ field, adversaries }: RealRun): string[] =>
 async function allCaughtUp(run: RealRun): Promise<boolean> {
   const { field, lost } = run
   const names = honestOf(run).filter(name => !lost.has(name) || field.isRunning(name))
-  const deadline = performance.now() + catchUpLimitMs
-  for (;;) {
+  return holdsWithin(catchUpLimitMs, 100, async () => {
     const heights = await Promise.all(names.map(async name => (await field.status(name))?.height))
-    if (heights.every(height => height !== undefined && height === heights[0])) return true
-    if (performance.now() >= deadline) return false
-    await pause(100)
-  }
+    return heights.every(height => height !== undefined && height === heights[0])
+  })
 }
 
 /** Counts the views that pass while nobody asks for anything. */
