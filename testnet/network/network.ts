@@ -10,6 +10,7 @@ import { readJson, removeIfEmpty } from '../../cli/shared/files.ts'
 import { checkFree } from '../../cli/shared/output-paths.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { inScratch, reapAbandoned } from '../shared/scratch.ts'
+import { forAll } from '../shared/waiting.ts'
 import { openAccounts } from './accounts.ts'
 import { startLimitMs, stopNetwork } from './control.ts'
 import { createNetwork, leftByMaking, type NetworkOptions } from './create.ts'
@@ -170,18 +171,6 @@ interface ConfigFile {
 
 const readConfigFile = (actor: Actor): ConfigFile => readJson(actor.configFile, 'bad_config') as ConfigFile
 
-/** Runs a task for each item, at most `width` at a time; the first failure is thrown when the running ones are through. */
-async function forEachOf<T>(items: readonly T[], width: number, task: (item: T) => Promise<void>): Promise<void> {
-  const queue = [...items]
-  const failures: unknown[] = []
-  const worker = async (): Promise<void> => {
-    for (let item = queue.shift(); item !== undefined && failures.length === 0; item = queue.shift())
-      await task(item).catch(error => failures.push(error))
-  }
-  await Promise.all(Array.from({ length: Math.min(width, items.length) }, worker))
-  if (failures.length > 0) throw failures[0]
-}
-
 async function startAll(
   { actors: all }: NetworkFiles,
   actors: readonly Actor[],
@@ -191,7 +180,7 @@ async function startAll(
 ): Promise<void> {
   const abort = new AbortController()
   const either = signal ? AbortSignal.any([signal, abort.signal]) : abort.signal
-  await forEachOf(actors, startedTogether, async actor => {
+  const start = async (actor: Actor): Promise<void> => {
     progress(`${actor.name}: started, waiting until it is ready`)
     try {
       const started = await startProcess(actor, startLimitMs(all.length), either)
@@ -203,7 +192,8 @@ async function startAll(
       abort.abort(error)
       throw error
     }
-  })
+  }
+  await forAll(actors, start, startedTogether)
 }
 
 function reportOf(network: NetworkFiles, processes: ReadonlyMap<string, StartedProcess>): NetworkReport {

@@ -36,3 +36,18 @@ export async function holdsWithin(
   }
   return true
 }
+
+/** Does work for each item, so many at once. Begins no more after a failure, and throws it when the rest is through. */
+export async function forAll<T>(
+  items: readonly T[],
+  work: (item: T) => Promise<unknown>,
+  atOnce = items.length,
+): Promise<void> {
+  const queue = [...items]
+  const failures: unknown[] = []
+  const lane = async (): Promise<void> => {
+    while (queue.length > 0 && failures.length === 0) await work(queue.shift()!).catch(error => failures.push(error))
+  }
+  await Promise.all(Array.from({ length: atOnce }, lane))
+  if (failures.length > 0) throw failures[0]
+}

@@ -13,7 +13,7 @@ import { answerDigest } from '../../load/probes.ts'
 import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { jsonLines } from '../../network/logs.ts'
-import { holdsWithin, pause } from '../../shared/waiting.ts'
+import { forAll, holdsWithin, pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
 import { doubtedIn, stolenIn } from '../checkers/inquiry.ts'
 import type { HistoryEvent } from '../history.ts'
@@ -173,22 +173,13 @@ const acknowledgedIn = ({ recorder }: RealRun): string[] => [
 /** Asks every honest node for the newest of the records that clients had certified answers to. */
 async function finalReads(run: RealRun): Promise<void> {
   const { field, recorder } = run
-  const records = acknowledgedIn(run).slice(-readsMax)
-  const readAll = async (node: string): Promise<void> => {
-    const queue = [...records]
-    const lane = async (): Promise<void> => {
-      for (let record = queue.pop(); record !== undefined; record = queue.pop()) {
-        const told = await ask(field.http(node), record)
-        if (told) recorder.see({ type: 'read', node, record, answer: told.answer })
-      }
-    }
-    await Promise.all(Array.from({ length: readsAtOnce }, lane))
+  const records = acknowledgedIn(run).slice(-readsMax).reverse()
+  const read = async (node: string, record: string): Promise<void> => {
+    const told = await ask(field.http(node), record)
+    if (told) recorder.see({ type: 'read', node, record, answer: told.answer })
   }
-  await Promise.all(
-    honestOf(run)
-      .filter(name => field.isRunning(name))
-      .map(readAll),
-  )
+  const running = honestOf(run).filter(name => field.isRunning(name))
+  await forAll(running, node => forAll(records, record => read(node, record), readsAtOnce))
 }
 
 /** Reads from a node's store the acknowledged records that it was not asked for, or about which it said nothing. */

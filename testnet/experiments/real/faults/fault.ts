@@ -43,13 +43,6 @@ export type Begin<Name extends ActionName> = (context: FaultContext, action: Act
 /** For what is done in a moment. */
 export const nothingToEnd = async (): Promise<void> => {}
 
-/** Does something for each name at once; the first failure is thrown when all are through. */
-export async function forAll(names: readonly string[], work: (name: string) => Promise<unknown>): Promise<void> {
-  const results = await Promise.allSettled(names.map(work))
-  const failed = results.find(result => result.status === 'rejected')
-  if (failed) throw failed.reason
-}
-
 export const named = (nodes: readonly string[]): string => nodes.join(', ')
 
 /** An old copy of a store. */

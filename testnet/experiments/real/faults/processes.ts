@@ -5,8 +5,8 @@ import { promisify } from 'node:util'
 import { pauseActor, resumeActor } from '../../../network/control.ts'
 import { processesUntil } from '../../../network/process-table.ts'
 import type { Launch } from '../../../network/start-process.ts'
-import { pause as pauseFor } from '../../../shared/waiting.ts'
-import { type ActionOf, type Begin, type Begun, type FaultContext, forAll, named, nothingToEnd } from './fault.ts'
+import { forAll, pause as pauseFor } from '../../../shared/waiting.ts'
+import { type ActionOf, type Begin, type Begun, type FaultContext, named, nothingToEnd } from './fault.ts'
 import { disturbPackets, endBetweenSteps, needLimits, type PacketFault } from './machine.ts'
 
 const run = promisify(execFile)

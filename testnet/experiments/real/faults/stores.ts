@@ -4,13 +4,14 @@ import * as path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { ShownBlock } from '../../../../node/monitoring/http.ts'
 import { MupibError } from '../../../../proto/errors.ts'
+import { forAll } from '../../../shared/waiting.ts'
 import type { Seen } from '../../history.ts'
 import { disksMissing } from '../disks.ts'
 import type { Field } from '../field.ts'
 import { bringBack } from '../healing.ts'
 import { type Damage, flipBit as flipOneBit, tearTail, typesIn } from '../store-files.ts'
 import { readStore } from '../stores.ts'
-import { type Begin, type Begun, type FaultContext, forAll, named, Skipped, type Snapshot } from './fault.ts'
+import { type Begin, type Begun, type FaultContext, named, Skipped, type Snapshot } from './fault.ts'
 
 type Found = Extract<Seen, { type: 'damage' }>['found']
 
