@@ -25,9 +25,11 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   ...wallets,
 }
 
-/** Begins a fault, whatever it is. Throws `Skipped` if it cannot be given here. */
-export const beginFault = (context: FaultContext, action: Action): Promise<Begun> =>
-  (begins[action.action] as (context: FaultContext, action: Action) => Promise<Begun>)(context, action)
+/** Begins a fault, with the names of processes for what its `nodes` say. Throws `Skipped` if it cannot be given here. */
+export async function beginFault(context: FaultContext, action: Action): Promise<Begun> {
+  const begin = begins[action.action] as (context: FaultContext, action: Action) => Promise<Begun>
+  return begin(context, 'nodes' in action ? { ...action, nodes: await context.field.resolve(action.nodes) } : action)
+}
 
 /** Targets that a fault names, as the file has them. */
 export const targetsOf = (action: Action): readonly string[] => ('nodes' in action ? action.nodes : [])

@@ -103,8 +103,7 @@ const isolated = (validators: readonly string[], nodes: readonly string[]): Link
     },
   )
 
-export const isolate: Begin<'isolate'> = async (context, action) => {
-  const nodes = await context.field.resolve(action.nodes)
+export const isolate: Begin<'isolate'> = async (context, { nodes }) => {
   return held(context, isolated(context.field.validators, nodes), nodes, `${named(nodes)} cut off`)
 }
 

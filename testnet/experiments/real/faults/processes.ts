@@ -18,14 +18,12 @@ const boundaryLimitMs = 2_000
 /** Milliseconds of a slow processor's turns: long enough for a signal to arrive, short beside a timeout. */
 const turnMs = 50
 
-export const kill: Begin<'kill'> = async ({ field }, action) => {
-  const nodes = await field.resolve(action.nodes)
+export const kill: Begin<'kill'> = async ({ field }, { nodes }) => {
   await forAll(nodes, name => field.kill(name))
   return { nodes, text: `kill -9 of ${named(nodes)}`, end: () => forAll(nodes, name => field.start(name)) }
 }
 
-export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random }, action) => {
-  const nodes = await field.resolve(action.nodes)
+export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random }, { nodes }) => {
   for (const name of nodes) {
     const pid = field.pid(name)
     if (pid !== undefined) endBetweenSteps(pid, random.integer(0, boundariesMax))
@@ -43,8 +41,7 @@ export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random },
   }
 }
 
-export const pause: Begin<'pause'> = async ({ field }, action) => {
-  const nodes = await field.resolve(action.nodes)
+export const pause: Begin<'pause'> = async ({ field }, { nodes }) => {
   await forAll(nodes, name => field.pause(name))
   return {
     nodes,
@@ -53,18 +50,16 @@ export const pause: Begin<'pause'> = async ({ field }, action) => {
   }
 }
 
-export const restart: Begin<'restart'> = async ({ field }, action) => {
-  const nodes = await field.resolve(action.nodes)
-  if (action.rolling) for (const name of nodes) await field.restart(name)
+export const restart: Begin<'restart'> = async ({ field }, { nodes, rolling }) => {
+  if (rolling) for (const name of nodes) await field.restart(name)
   else await forAll(nodes, name => field.restart(name))
-  return { nodes, text: `${named(nodes)} restarted${action.rolling ? ', one after the other' : ''}`, end: nothingToEnd }
+  return { nodes, text: `${named(nodes)} restarted${rolling ? ', one after the other' : ''}`, end: nothingToEnd }
 }
 
-export const slowCpu: Begin<'slowCpu'> = async ({ field, signal }, action) => {
-  const nodes = await field.resolve(action.nodes)
+export const slowCpu: Begin<'slowCpu'> = async ({ field, signal }, { nodes, share }) => {
   const stop = new AbortController()
   const ended = AbortSignal.any([stop.signal, signal])
-  const onMs = Math.max(1, Math.round(turnMs * action.share))
+  const onMs = Math.max(1, Math.round(turnMs * share))
   const slow = async (name: string): Promise<void> => {
     while (!ended.aborted) {
       // a dead process is not slowed down; it may be back in the next turn
@@ -79,7 +74,7 @@ export const slowCpu: Begin<'slowCpu'> = async ({ field, signal }, action) => {
   const slowing = Promise.all(nodes.map(slow))
   return {
     nodes,
-    text: `${named(nodes)} run ${Math.round(action.share * 100)} % of the time`,
+    text: `${named(nodes)} run ${Math.round(share * 100)} % of the time`,
     async end() {
       stop.abort()
       await slowing
@@ -93,7 +88,7 @@ async function disturbed(
   fault: PacketFault,
   what: string,
 ): Promise<Begun> {
-  const nodes = await field.resolve(action.nodes)
+  const { nodes } = action
   const peers = action.peers && (await field.resolve(action.peers))
   const folderOf = (name: string): string => path.relative(field.files.dir, field.actor(name).folder)
   const end = disturbPackets(nodes.map(folderOf), { ...fault, peers: peers?.map(folderOf) })
@@ -134,11 +129,10 @@ async function launched(
   }
 }
 
-export const littleHeap: Begin<'littleHeap'> = async (context, action) => {
+export const littleHeap: Begin<'littleHeap'> = async (context, { nodes, megabytes }) => {
   needLimits()
-  const nodes = await context.field.resolve(action.nodes)
-  const launch = { nodeOptions: [`--max-old-space-size=${action.megabytes}`] }
-  return launched(context, nodes, launch, `${named(nodes)} with a heap of ${action.megabytes} MB`)
+  const launch = { nodeOptions: [`--max-old-space-size=${megabytes}`] }
+  return launched(context, nodes, launch, `${named(nodes)} with a heap of ${megabytes} MB`)
 }
 
 /** Soft limit of a running process on descriptors (prlimit(1)); what it has open stays open. */
@@ -156,11 +150,9 @@ async function usualDescriptors(): Promise<number | undefined> {
   }
 }
 
-export const noDescriptors: Begin<'noDescriptors'> = async (context, action) => {
+export const noDescriptors: Begin<'noDescriptors'> = async (context, { nodes, limit }) => {
   needLimits()
   const { field } = context
-  const { limit } = action
-  const nodes = await field.resolve(action.nodes)
   const text = `${named(nodes)} with ${limit} descriptors`
   const usual = await usualDescriptors()
   // if a running process cannot be limited it is started anew, which takes more descriptors than running does

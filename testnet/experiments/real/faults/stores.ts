@@ -23,9 +23,8 @@ function needDisks({ disks }: FaultContext, nodes: readonly string[]): void {
     throw new Skipped(`${named(without)} has no disk of its own: only who is named in the file has`)
 }
 
-export const powerLoss: Begin<'powerLoss'> = async (context, action) => {
+export const powerLoss: Begin<'powerLoss'> = async (context, { nodes }) => {
   const { field, disks } = context
-  const nodes = await field.resolve(action.nodes)
   needDisks(context, nodes)
   // A service that is starting needs the validators. Without them, its start would keep this fault going until it times out.
   await field.whenIdle(nodes)
@@ -42,9 +41,8 @@ export const powerLoss: Begin<'powerLoss'> = async (context, action) => {
   }
 }
 
-export const ioError: Begin<'ioError'> = async (context, action) => {
+export const ioError: Begin<'ioError'> = async (context, { nodes }) => {
   const { field, disks } = context
-  const nodes = await field.resolve(action.nodes)
   needDisks(context, nodes)
   // a file system that was shut down answers every read and write with EIO
   await disks.shutDown(nodes)
@@ -60,9 +58,8 @@ export const ioError: Begin<'ioError'> = async (context, action) => {
   }
 }
 
-export const diskFull: Begin<'diskFull'> = async (context, action) => {
+export const diskFull: Begin<'diskFull'> = async (context, { nodes }) => {
   const { field, disks } = context
-  const nodes = await field.resolve(action.nodes)
   needDisks(context, nodes)
   for (const name of nodes) disks.fill(name)
   return {
@@ -153,18 +150,15 @@ async function findOut(context: FaultContext, name: string, damage: Damage): Pro
 }
 
 /** Flips a bit in each store; whoever finds it gets an empty store when the fault ends. */
-export const flipBit: Begin<'flipBit'> = async (context, action) => {
+export const flipBit: Begin<'flipBit'> = async (context, { nodes, file }) => {
   const { field } = context
-  const nodes = await field.resolve(action.nodes)
-  const isMissing = (name: string): boolean =>
-    action.file !== 'any' && !typesIn(field.storeOf(name)).includes(action.file)
+  const isMissing = (name: string): boolean => file !== 'any' && !typesIn(field.storeOf(name)).includes(file)
   // tables are made of the log when a store is opened again
   await forAll(nodes.filter(isMissing), name => field.restart(name))
-  return damaged(context, nodes, store => flipOneBit(store, action.file, context.random))
+  return damaged(context, nodes, store => flipOneBit(store, file, context.random))
 }
 
-export const tornTail: Begin<'tornTail'> = async (context, action) => {
-  const nodes = await context.field.resolve(action.nodes)
+export const tornTail: Begin<'tornTail'> = async (context, { nodes }) => {
   // in good order nothing is left to lose: what it had written last goes, as with a disk that lied about having it
   await forAll(nodes, name => context.field.kill(name))
   return damaged(context, nodes, store => tearTail(store, context.random))
@@ -199,20 +193,18 @@ async function replaced(context: FaultContext, name: string, rejoin: boolean, ol
   })
 }
 
-export const wipe: Begin<'wipe'> = async (context, action) => {
-  const nodes = await context.field.resolve(action.nodes)
-  await forAll(nodes, name => replaced(context, name, action.rejoin))
-  const end = (): Promise<void> => forAll(action.rejoin ? nodes : [], name => bringBack(context, name))
+export const wipe: Begin<'wipe'> = async (context, { nodes, rejoin }) => {
+  await forAll(nodes, name => replaced(context, name, rejoin))
+  const end = (): Promise<void> => forAll(rejoin ? nodes : [], name => bringBack(context, name))
   return { nodes, text: `stores of ${named(nodes)} emptied`, end }
 }
 
-export const oldSnapshot: Begin<'oldSnapshot'> = async (context, action) => {
-  const nodes = await context.field.resolve(action.nodes)
+export const oldSnapshot: Begin<'oldSnapshot'> = async (context, { nodes, rejoin }) => {
   await forAll(nodes, async name => {
     const old = context.snapshots.get(name)
     if (!old) throw new MupibError('bug', `no copy of the store of ${name} was taken`)
-    await replaced(context, name, action.rejoin, old)
+    await replaced(context, name, rejoin, old)
   })
-  const end = (): Promise<void> => forAll(action.rejoin ? nodes : [], name => bringBack(context, name))
+  const end = (): Promise<void> => forAll(rejoin ? nodes : [], name => bringBack(context, name))
   return { nodes, text: `${named(nodes)} have the stores of an earlier time`, end }
 }
