@@ -13,14 +13,18 @@ import { type ActionOf, type Begin, type Begun, type FaultContext, named, nothin
 
 type Links = ActionOf<'delay'>['links']
 
+/** Returns both directions of every link that one of these validators has. */
+function directionsAt(validators: readonly string[], nodes: readonly string[]): Direction[] {
+  const others = validators.filter(name => !nodes.includes(name))
+  return [...directionsBetween(nodes, others), ...directionsOf(nodes)]
+}
+
 async function directionsIn({ field }: FaultContext, links: Links): Promise<{ of: Direction[]; nodes: string[] }> {
   const { validators } = field
   if (links === 'all') return { of: directionsOf(validators), nodes: [...validators] }
   if ('of' in links) {
     const nodes = await field.resolve(links.of)
-    const others = validators.filter(name => !nodes.includes(name))
-    const among = directionsOf(nodes)
-    return { of: [...directionsBetween(nodes, others), ...among], nodes }
+    return { of: directionsAt(validators, nodes), nodes }
   }
   const nodes = await field.resolve(links.between)
   return { of: directionsOf(nodes), nodes }
@@ -38,33 +42,25 @@ async function held(
   return { nodes, text, end: () => links.put(token, []) }
 }
 
-const onLinks =
-  <A extends { readonly links: Links }>(rulesOf: (action: A) => LinkRules, textOf: (action: A) => string) =>
-  async (context: FaultContext, action: A): Promise<Begun> => {
-    const { of, nodes } = await directionsIn(context, action.links)
-    return held(context, ruleAll(of, rulesOf(action)), nodes, `${textOf(action)} on links of ${named(nodes)}`)
-  }
+async function onLinks(context: FaultContext, links: Links, rules: LinkRules, what: string): Promise<Begun> {
+  const { of, nodes } = await directionsIn(context, links)
+  return held(context, ruleAll(of, rules), nodes, `${what} on links of ${named(nodes)}`)
+}
 
-export const delay = onLinks<ActionOf<'delay'>>(
-  ({ by, jitter }) => ({ delayMs: by, jitterMs: jitter }),
-  ({ by, jitter }) => `${by} ms longer, ± ${jitter} ms,`,
-)
-export const throttle = onLinks<ActionOf<'throttle'>>(
-  ({ kilobytesPerSecond }) => ({ bytesPerSecond: kilobytesPerSecond * 1_000 }),
-  ({ kilobytesPerSecond }) => `${kilobytesPerSecond} kB/s`,
-)
-export const loss = onLinks<ActionOf<'loss'>>(
-  ({ rate }) => ({ lossRate: rate }),
-  ({ rate }) => `${Math.round(rate * 100)} % of the packets lost and sent again`,
-)
-export const halfOpen = onLinks<ActionOf<'halfOpen'>>(
-  () => ({ stalled: true }),
-  () => 'open, but nothing comes through,',
-)
-export const flap = onLinks<ActionOf<'flap'>>(
-  ({ down, up }) => ({ flap: { downMs: down, upMs: up } }),
-  ({ down, up }) => `${down} ms down, ${up} ms up,`,
-)
+export const delay: Begin<'delay'> = (context, { links, by, jitter }) =>
+  onLinks(context, links, { delayMs: by, jitterMs: jitter }, `${by} ms longer, ± ${jitter} ms,`)
+
+export const throttle: Begin<'throttle'> = (context, { links, kilobytesPerSecond }) =>
+  onLinks(context, links, { bytesPerSecond: kilobytesPerSecond * 1_000 }, `${kilobytesPerSecond} kB/s`)
+
+export const loss: Begin<'loss'> = (context, { links, rate }) =>
+  onLinks(context, links, { lossRate: rate }, `${Math.round(rate * 100)} % of the packets lost and sent again`)
+
+export const halfOpen: Begin<'halfOpen'> = (context, { links }) =>
+  onLinks(context, links, { stalled: true }, 'open, but nothing comes through,')
+
+export const flap: Begin<'flap'> = (context, { links, down, up }) =>
+  onLinks(context, links, { flap: { downMs: down, upMs: up } }, `${down} ms down, ${up} ms up,`)
 
 export const reset: Begin<'reset'> = async (context, action) => {
   const { of, nodes } = await directionsIn(context, action.links)
@@ -90,18 +86,7 @@ export const partition: Begin<'partition'> = async (context, action) => {
 }
 
 const isolated = (validators: readonly string[], nodes: readonly string[]): LinkRule[] =>
-  ruleAll(
-    [
-      ...directionsBetween(
-        nodes,
-        validators.filter(name => !nodes.includes(name)),
-      ),
-      ...directionsOf(nodes),
-    ],
-    {
-      cut: true,
-    },
-  )
+  ruleAll(directionsAt(validators, nodes), { cut: true })
 
 export const isolate: Begin<'isolate'> = async (context, { nodes }) => {
   return held(context, isolated(context.field.validators, nodes), nodes, `${named(nodes)} cut off`)
