@@ -43,6 +43,20 @@ export type Begin<Name extends ActionName> = (context: FaultContext, action: Act
 /** For what is done in a moment. */
 export const nothingToEnd = async (): Promise<void> => {}
 
+/** Repeats a step until the run ends or the returned function is called, which throws what a step has thrown. */
+export function repeating(signal: AbortSignal, step: (ended: AbortSignal) => Promise<void>): () => Promise<void> {
+  const stop = new AbortController()
+  const ended = AbortSignal.any([stop.signal, signal])
+  const steps = (async () => {
+    while (!ended.aborted) await step(ended)
+  })()
+  steps.catch(() => {})
+  return () => {
+    stop.abort()
+    return steps
+  }
+}
+
 export const named = (nodes: readonly string[]): string => nodes.join(', ')
 
 /** An old copy of a store. */

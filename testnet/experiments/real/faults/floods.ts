@@ -18,7 +18,7 @@ import { openUser } from '../../../load/market.ts'
 import { pause } from '../../../shared/waiting.ts'
 import { floodsBy } from '../../manifest.ts'
 import type { Field } from '../field.ts'
-import type { Begin, FaultContext } from './fault.ts'
+import { type Begin, type FaultContext, repeating } from './fault.ts'
 
 /** Times a second that a flood is fed, and what of it may be under way at once. */
 const feedEveryMs = 50
@@ -164,36 +164,26 @@ async function openFlood(context: FaultContext, by: string, what: string, signer
 }
 
 export const flood: Begin<'flood'> = async (context, { by, what = floodsBy[by][0], perSecond, signer }) => {
-  const { signal } = context
   const opened = await openFlood(context, by, what, signer)
-  const stop = new AbortController()
-  const ended = AbortSignal.any([stop.signal, signal])
   let sent = 0
   let underWay = 0
-  const feed = async (): Promise<void> => {
-    const start = performance.now()
-    while (!ended.aborted) {
-      const due = ((performance.now() - start) / 1_000) * perSecond
-      for (; sent < due && underWay < underWayMax; sent++) {
-        underWay += 1
-        void opened
-          .send(sent)
-          .catch(() => {})
-          .finally(() => {
-            underWay -= 1
-          })
-      }
-      await pause(feedEveryMs, ended)
+  const start = performance.now()
+  const stop = repeating(context.signal, async ended => {
+    const due = ((performance.now() - start) / 1_000) * perSecond
+    for (; sent < due && underWay < underWayMax; sent++) {
+      underWay += 1
+      void opened
+        .send(sent)
+        .catch(() => {})
+        .finally(() => {
+          underWay -= 1
+        })
     }
-  }
-  const feeding = feed()
+    await pause(feedEveryMs, ended)
+  })
   return {
     nodes: [by],
     text: `${perSecond} ${what} a second by ${by === 'auditor' ? 'an admitted auditor' : `a ${by}`}`,
-    async end() {
-      stop.abort()
-      await feeding
-      await opened.close()
-    },
+    end: () => stop().then(() => opened.close()),
   }
 }

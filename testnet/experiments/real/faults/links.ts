@@ -9,7 +9,7 @@ import {
   ruleAll,
 } from '../../../network/relay/rules.ts'
 import { pause } from '../../../shared/waiting.ts'
-import { type ActionOf, type Begin, type Begun, type FaultContext, named, nothingToEnd } from './fault.ts'
+import { type ActionOf, type Begin, type Begun, type FaultContext, named, nothingToEnd, repeating } from './fault.ts'
 
 type Links = ActionOf<'delay'>['links']
 
@@ -107,24 +107,11 @@ export const bridge: Begin<'bridge'> = async (context, action) => {
 export const followLeader: Begin<'followLeader'> = async (context, { looksEvery }) => {
   const { field, links, signal } = context
   const token = {}
-  const stop = new AbortController()
-  const ended = AbortSignal.any([stop.signal, signal])
-  const follow = async (): Promise<void> => {
-    while (!ended.aborted) {
-      const leader = await field.leader()
-      if (!ended.aborted) await links.put(token, isolated(field.validators, [leader]))
-      await pause(looksEvery, ended)
-    }
-  }
-  const following = follow()
-  following.catch(() => {})
-  return {
-    nodes: field.validators,
-    text: `whoever leads is cut off, looked at every ${looksEvery} ms`,
-    async end() {
-      stop.abort()
-      await following
-      await links.put(token, [])
-    },
-  }
+  const stop = repeating(signal, async ended => {
+    const leader = await field.leader()
+    if (!ended.aborted) await links.put(token, isolated(field.validators, [leader]))
+    await pause(looksEvery, ended)
+  })
+  const text = `whoever leads is cut off, looked at every ${looksEvery} ms`
+  return { nodes: field.validators, text, end: () => stop().then(() => links.put(token, [])) }
 }

@@ -6,7 +6,7 @@ import { pauseActor, resumeActor } from '../../../network/control.ts'
 import { processesUntil } from '../../../network/process-table.ts'
 import type { Launch } from '../../../network/start-process.ts'
 import { forAll, pause as pauseFor } from '../../../shared/waiting.ts'
-import { type ActionOf, type Begin, type Begun, type FaultContext, named, nothingToEnd } from './fault.ts'
+import { type ActionOf, type Begin, type Begun, type FaultContext, named, nothingToEnd, repeating } from './fault.ts'
 import { disturbPackets, endBetweenSteps, needLimits, type PacketFault } from './machine.ts'
 
 const run = promisify(execFile)
@@ -57,29 +57,19 @@ export const restart: Begin<'restart'> = async ({ field }, { nodes, rolling }) =
 }
 
 export const slowCpu: Begin<'slowCpu'> = async ({ field, signal }, { nodes, share }) => {
-  const stop = new AbortController()
-  const ended = AbortSignal.any([stop.signal, signal])
   const onMs = Math.max(1, Math.round(turnMs * share))
-  const slow = async (name: string): Promise<void> => {
-    while (!ended.aborted) {
-      // a dead process is not slowed down; it may be back in the next turn
-      if (field.isRunning(name)) {
-        await pauseActor(field.actor(name)).catch(() => {})
-        await pauseFor(turnMs - onMs, ended)
-        await resumeActor(field.actor(name)).catch(() => {})
-      }
-      await pauseFor(onMs, ended)
+  const turn = async (name: string, ended: AbortSignal): Promise<void> => {
+    // a dead process is not slowed down; it may be back in the next turn
+    if (field.isRunning(name)) {
+      await pauseActor(field.actor(name)).catch(() => {})
+      await pauseFor(turnMs - onMs, ended)
+      await resumeActor(field.actor(name)).catch(() => {})
     }
+    await pauseFor(onMs, ended)
   }
-  const slowing = Promise.all(nodes.map(slow))
-  return {
-    nodes,
-    text: `${named(nodes)} run ${Math.round(share * 100)} % of the time`,
-    async end() {
-      stop.abort()
-      await slowing
-    },
-  }
+  const stops = nodes.map(name => repeating(signal, ended => turn(name, ended)))
+  const text = `${named(nodes)} run ${Math.round(share * 100)} % of the time`
+  return { nodes, text, end: () => forAll(stops, stop => stop()) }
 }
 
 async function disturbed(
