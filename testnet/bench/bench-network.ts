@@ -6,19 +6,18 @@ import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { readGenesis, readIdentity } from '../../node/config.ts'
-import { assert } from '../../proto/errors.ts'
-import { type Genesis, type GenesisMember, genesisHash } from '../../proto/genesis.ts'
+import type { Genesis } from '../../proto/genesis.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
-import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { signRecord } from '../../proto/records.ts'
+import { genesisSigner } from '../load/genesis-client.ts'
 import { killActor, restartActor } from '../network/control.ts'
+import { localTokenValue } from '../network/create.ts'
 import type { Actor } from '../network/folders.ts'
 import { type Progress, type RunningNetwork, type UpOptions, upNetwork } from '../network/network.ts'
 import { cpuSeconds } from '../network/process-table.ts'
 import { openScratch } from '../shared/scratch.ts'
 import { assertAllValid } from './block-load.ts'
 import { prepareUsers, spreadBlocks } from './prepare.ts'
-import type { PreparedUser, UserOrder } from './prepared-user.ts'
 
 export interface BenchNetwork {
   readonly network: RunningNetwork
@@ -28,8 +27,8 @@ export interface BenchNetwork {
   measure(): () => Measured
   /** Publishes tokens by their hashes: 32 bytes each, at most `limits.publicationTokens` in a batch. */
   publish(batches: Iterable<Uint8Array>): Promise<void>
-  /** Makes at least so many users with blocks to submit: signed, their tokens published. */
-  prepare(usersMin: number, blocksPerUser: number, tokensPerBlock: number, progress: Progress): Promise<PreparedUser[]>
+  /** Signs blocks of at least so many users, and publishes their tokens. Returns the blocks in the order to submit them. */
+  prepare(usersMin: number, blocksPerUser: number, tokensPerBlock: number, progress: Progress): Promise<Uint8Array[]>
   /** Does something while no validator runs. Afterwards they start anew, and know nothing but the prepared tokens. */
   startOver(meanwhile: () => Promise<unknown>): Promise<void>
   close(): Promise<void>
@@ -57,52 +56,11 @@ export function measure({ processes }: Pick<RunningNetwork, 'processes'>): () =>
 
 const hourMs = 3_600_000
 
-/** Tokens of one transaction: what a product costs in most of the first paper's simulations. */
-const tokensPerPayment = 5
-
 async function connect(network: RunningNetwork, genesis: Genesis, actor: Actor): Promise<LedgerClient> {
   const { seed } = readIdentity(actor.keyFile)
   const client = await connectLedger({ genesis, seed, peersFile: network.files.peersFile })
   await client.ready(genesis.validators.length)
   return client
-}
-
-const memberOf = (genesis: Genesis, role: 'bank' | 'auditor'): GenesisMember => {
-  const member = genesis.members.find(candidate => candidate.role === role)
-  assert(member, `a network of ours has a ${role}`)
-  return member
-}
-
-/** What all tokens of a bench network have in common. Times in milliseconds since 1970. */
-interface TokenTerms {
-  readonly value: bigint
-  readonly issuedAt: number
-  readonly payBy: number
-  readonly expiry: number
-}
-
-function ordersFor(
-  network: RunningNetwork,
-  genesis: Genesis,
-  terms: TokenTerms,
-  users: { readonly first: number; readonly count: number; readonly publication: number },
-  load: Pick<UserOrder, 'blocks' | 'tokensPerBlock'>,
-): UserOrder[] {
-  const { value: tokenValue, ...times } = terms
-  return Array.from({ length: users.count }, (_, index) => ({
-    network: genesisHash(genesis),
-    bankSeed: readIdentity(network.files.bank.keyFile).seed,
-    bankCertificate: memberOf(genesis, 'bank').certificate.fingerprint,
-    auditor: 'auditor',
-    auditorSeed: readIdentity(network.files.auditor.keyFile).seed,
-    auditorCertificate: memberOf(genesis, 'auditor').certificate.fingerprint,
-    user: users.first + index,
-    publication: users.publication + index,
-    tokenValue,
-    ...times,
-    ...load,
-    tokensPerPayment,
-  }))
 }
 
 /** Publications in flight at a time: each is some hundred kilobytes. */
@@ -164,11 +122,11 @@ function benchNetwork(
   auditor: LedgerClient,
   signal: AbortSignal,
 ): Omit<BenchNetwork, 'close'> {
-  const bankKey = signingKeyFromSeed(readIdentity(network.files.bank.keyFile).seed)
-  const { certificate, tokenValue } = memberOf(genesis, 'bank')
-  const heading = { network: genesisHash(genesis), signer: certificate.fingerprint }
+  const signerOf = ({ name, keyFile }: Actor) => genesisSigner(network.files, name, keyFile)
+  const { key: bankKey, seed: bankSeed, heading } = signerOf(network.files.bank)
+  const { seed: auditorSeed, heading: ofAuditor } = signerOf(network.files.auditor)
   const now = Date.now()
-  const terms = { value: tokenValue, issuedAt: now, payBy: now + 24 * hourMs, expiry: now + 48 * hourMs }
+  const terms = { value: localTokenValue, issuedAt: now, payBy: now + 24 * hourMs, expiry: now + 48 * hourMs }
   const preparedHashes: Uint8Array[] = []
   const processes = new Map(network.processes)
   let published = 0
@@ -210,17 +168,24 @@ function benchNetwork(
     },
     async prepare(usersMin, blocksPerUser, tokensPerBlock, progress) {
       const { users, blocks } = spreadBlocks(usersMin, blocksPerUser, tokensPerBlock)
-      const made = { first: preparedHashes.length, count: users, publication: published + 1 }
-      const orders = ordersFor(network, genesis, terms, made, { blocks, tokensPerBlock })
+      const orders = Array.from({ length: users }, (_, at) => ({
+        heading: ofAuditor,
+        bankSeed,
+        auditorSeed,
+        group: { bank: heading.signer, publication: published + 1 + at, ...terms },
+        blocks,
+        tokensPerBlock,
+      }))
       const step = Math.max(1, Math.floor(users / 4))
       const onDone = (done: number): void => {
         if (done % step === 0) progress(`signing tokens and blocks of users: ${done} of ${users}`)
       }
       const prepared = await prepareUsers(orders, onDone, signal)
       preparedHashes.push(...prepared.map(({ hashes }) => hashes))
-      await publish(preparedHashes.slice(made.first))
+      await publish(preparedHashes.slice(-users))
       progress(`published ${prepared.length} batches of ${blocks * tokensPerBlock} tokens`)
-      return prepared
+      // the users take turns
+      return Array.from({ length: blocks }, (_, at) => prepared.map(user => user.blocks[at]!)).flat()
     },
   }
 }

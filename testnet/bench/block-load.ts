@@ -8,13 +8,6 @@ import { decodeRecord } from '../../proto/records.ts'
 import type { Progress } from '../network/network.ts'
 import { pause } from '../shared/waiting.ts'
 import type { BenchNetwork } from './bench-network.ts'
-import type { PreparedUser } from './prepared-user.ts'
-
-/** Returns all blocks in the order to submit them: the users take turns. */
-export function takingTurns(prepared: readonly PreparedUser[]): Uint8Array[] {
-  const longest = Math.max(...prepared.map(({ blocks }) => blocks.length))
-  return Array.from({ length: longest }, (_, number) => prepared.flatMap(({ blocks }) => blocks[number] ?? [])).flat()
-}
 
 /** Checks that a record was decided and every token of it found valid. */
 export function assertAllValid(answer: VerifiedAnswer): void {
@@ -36,7 +29,7 @@ export async function prepareBlocks(
   progress: Progress,
 ): Promise<Uint8Array[]> {
   const blocksPerUser = Math.ceil((seconds * tokensPerSecond) / (tokensPerBlock * users))
-  return takingTurns(await bench.prepare(users, blocksPerUser, tokensPerBlock, progress))
+  return bench.prepare(users, blocksPerUser, tokensPerBlock, progress)
 }
 
 export interface BlockLoadOptions {

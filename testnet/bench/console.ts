@@ -8,7 +8,7 @@ import type { Progress } from '../network/network.ts'
 import { cpuSeconds, programFile } from '../network/process-table.ts'
 import { pause } from '../shared/waiting.ts'
 import { onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, takingTurns } from './block-load.ts'
+import { BlockLoad } from './block-load.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 
 const users = 64
@@ -69,7 +69,7 @@ export async function benchConsole(
   return onBenchNetwork(options.validators, progress, signal, async bench => {
     const seconds = turns.length * (turnSeconds + settleSeconds)
     const blocksPerUser = Math.ceil((seconds * blocksPerSecondMax) / users)
-    const blocks = takingTurns(await bench.prepare(users, blocksPerUser, tokensPerBlock, progress))
+    const blocks = await bench.prepare(users, blocksPerUser, tokensPerBlock, progress)
     const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
     const sums = new Map(turns.map(isWatched => [isWatched, { seconds: 0, tokens: 0, cpu: 0, ofConsole: 0 }]))
     for (const isWatched of turns) {

@@ -8,7 +8,7 @@ import { decodeRecord } from '../../proto/records.ts'
 import type { Progress } from '../network/network.ts'
 import { pause, whenPassed } from '../shared/waiting.ts'
 import { onBenchNetwork } from './bench-network.ts'
-import { assertAllValid, BlockLoad, takingTurns } from './block-load.ts'
+import { assertAllValid, BlockLoad } from './block-load.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 /** So many are prepared: one at a time, an idle network decides fewer. */
@@ -27,7 +27,7 @@ export async function benchLatency(
   return onBenchNetwork(options.validators, progress, signal, async bench => {
     const steady = steadyRate * options.seconds
     const perUser = Math.ceil((recordsPerSecondMax * (options.warmUp + options.seconds) + steady) / users)
-    const blocks = takingTurns(await bench.prepare(users, perUser, tokensPerBlock, progress))
+    const blocks = await bench.prepare(users, perUser, tokensPerBlock, progress)
     const times: number[] = []
     progress(`submitting one record at a time for ${options.seconds} s`)
     const onDecided = (_: unknown, latencyMs: number): void => void times.push(latencyMs)

@@ -16,28 +16,20 @@ const network = '11'.repeat(32)
 
 const bankSeed = randomSeed()
 const auditorSeed = randomSeed()
-const order = {
-  network,
+const orderOf = (publication: number) => ({
+  heading: { network, signer: '44'.repeat(32) },
   bankSeed,
-  bankCertificate: '33'.repeat(32),
-  auditor: 'auditor',
   auditorSeed,
-  auditorCertificate: '44'.repeat(32),
-  tokenValue: 1n,
-  issuedAt: 1,
-  payBy: 2,
-  expiry: 3,
+  group: { bank: '33'.repeat(32), publication, value: 1n, issuedAt: 1, payBy: 2, expiry: 3 },
   blocks: 2,
   tokensPerBlock: 10,
-  tokensPerPayment: 5,
-}
+})
 
 test('workers sign blocks that hold, one after the other', async () => {
-  const users = await prepareUsers([
-    { ...order, user: 1, publication: 2 },
-    { ...order, user: 0, publication: 1 },
-  ])
-  expect(users.map(({ publication }) => publication)).toEqual([1, 2])
+  const users = await prepareUsers([1, 2].map(orderOf))
+  expect(users.map(({ blocks }) => decodeRecord(blocks[0]!).record)).toMatchObject(
+    [1, 2].map(publication => ({ groups: [{ publication }] })),
+  )
   const { blocks, hashes } = users[0]!
   expect(hashes.length).toBe(2 * 10 * 32)
   let previous = zeroDigest
@@ -72,7 +64,7 @@ test('blocks whose tokens do not fit into one publication go to more users', () 
 })
 
 test('an interrupt ends the wait for blocks that are never decided', async () => {
-  const { blocks } = prepareUser({ ...order, user: 0, publication: 1 })
+  const { blocks } = prepareUser(orderOf(1))
   const stalled = { submit: () => new Promise(() => {}) } as unknown as LedgerClient
   const load = new BlockLoad(stalled, blocks.values(), { inFlight: 1 })
   const stopped = new MupibError('stopped', 'enough')
@@ -81,7 +73,7 @@ test('an interrupt ends the wait for blocks that are never decided', async () =>
 
 test('an interrupt ends the signing', async () => {
   const stop = new AbortController()
-  const signing = prepareUsers([{ ...order, user: 0, publication: 1 }], undefined, stop.signal)
+  const signing = prepareUsers([orderOf(1)], undefined, stop.signal)
   stop.abort(new MupibError('stopped', 'enough'))
   await expect(signing).rejects.toMatchObject({ code: 'stopped' })
 })

@@ -14,12 +14,10 @@ export function spreadBlocks(
 }
 
 /** Prepares all users; tells after each how many are done. Throws the signal's reason if it aborts. */
-export async function prepareUsers(
+export function prepareUsers(
   orders: readonly UserOrder[],
   onDone?: (count: number) => void,
   signal?: AbortSignal,
 ): Promise<PreparedUser[]> {
-  const file = new URL('./prepare-worker.ts', import.meta.url)
-  const prepared = await runOnCores<UserOrder, PreparedUser>(file, orders, onDone, signal)
-  return prepared.sort((a, b) => a.publication - b.publication)
+  return runOnCores(new URL('./prepare-worker.ts', import.meta.url), orders, onDone, signal)
 }

@@ -1,6 +1,6 @@
 // The load of one user of a benchmark, signed beforehand: a bank's tokens for it and the auditor's blocks that spend them.
 import { Writer } from '../../proto/bytes.ts'
-import { type Digest, digestOf, sha256, zeroDigest } from '../../proto/hash.ts'
+import { digestOf, sha256, zeroDigest } from '../../proto/hash.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { signRecord, type TokenBlock } from '../../proto/records.ts'
 import {
@@ -16,39 +16,32 @@ import {
 
 /** What a worker is asked for. Plain data, so that it can cross to another process. */
 export interface UserOrder {
-  readonly network: Digest
+  /** What the auditor's records begin with. */
+  readonly heading: Pick<TokenBlock, 'network' | 'signer'>
   readonly bankSeed: Uint8Array
-  readonly bankCertificate: Digest
-  /** Name of the auditor. */
-  readonly auditor: string
   readonly auditorSeed: Uint8Array
-  readonly auditorCertificate: Digest
-  readonly user: number
-  /** The number that the publication of these tokens will have. */
-  readonly publication: number
-  readonly tokenValue: bigint
-  readonly issuedAt: number
-  readonly payBy: number
-  readonly expiry: number
+  /** Each user's tokens have a publication of their own. */
+  readonly group: Omit<TokenGroup, 'holder'>
   readonly blocks: number
   readonly tokensPerBlock: number
-  readonly tokensPerPayment: number
 }
 
 export interface PreparedUser {
-  readonly publication: number
   /** 32 bytes for each token, as the publication holds them. */
   readonly hashes: Uint8Array
   /** The token blocks as they travel, in the order of their numbers. */
   readonly blocks: readonly Uint8Array[]
 }
 
+/** Tokens of one transaction: what a product costs in most of the first paper's simulations. */
+const tokensPerPayment = 5
+
 const benchUserKey = (user: number): SigningKey =>
   signingKeyFromSeed(sha256(new Writer(64).text('a user of a benchmark').u32(user).finish()))
 
 function signTokens(order: UserOrder, group: TokenGroup, bank: SigningKey): { tokens: Token[]; hashes: Uint8Array } {
   const count = order.blocks * order.tokensPerBlock
-  const digest = groupDigest(Buffer.from(order.network, 'hex'), group)
+  const digest = groupDigest(Buffer.from(order.heading.network, 'hex'), group)
   const hasher = new TokenHasher()
   hasher.group(digest)
   const hashes = new Uint8Array(count * 32)
@@ -65,34 +58,25 @@ function signTokens(order: UserOrder, group: TokenGroup, bank: SigningKey): { to
 export function prepareUser(order: UserOrder): PreparedUser {
   const bank = signingKeyFromSeed(order.bankSeed)
   const auditor = signingKeyFromSeed(order.auditorSeed)
-  const holder = benchUserKey(order.user)
-  const { issuedAt, payBy, expiry, publication } = order
-  const group = {
-    bank: order.bankCertificate,
-    publication,
-    value: order.tokenValue,
-    issuedAt,
-    payBy,
-    expiry,
-    holder: holder.publicKey,
-  }
+  const holder = benchUserKey(order.group.publication)
+  const group = { ...order.group, holder: holder.publicKey }
+  const { issuedAt } = group
   const { tokens, hashes } = signTokens(order, group, bank)
   const information = digestOf('information', new Writer(16).text('benchmark').finish())
   const payments: Payment[] = []
-  for (let at = 0; at < tokens.length; at += order.tokensPerPayment) {
-    const spent = tokens.slice(at, Math.min(at + order.tokensPerPayment, tokens.length))
+  for (let at = 0; at < tokens.length; at += tokensPerPayment) {
+    const spent = tokens.slice(at, Math.min(at + tokensPerPayment, tokens.length))
     const tokenHashes = spent.map(({ index }) => hashes.subarray(index * 32, index * 32 + 32))
-    const signature = signPayload(payloadDigest(order.auditor, issuedAt, information, tokenHashes), holder)
+    const signature = signPayload(payloadDigest('auditor', issuedAt, information, tokenHashes), holder)
     payments.push({ time: issuedAt, information, signature, tokens: spent })
   }
-  const paymentsPerBlock = order.tokensPerBlock / order.tokensPerPayment
+  const paymentsPerBlock = order.tokensPerBlock / tokensPerPayment
   const blocks: Uint8Array[] = []
   let previous = zeroDigest
   for (let number = 1; number <= order.blocks; number++) {
     const record: TokenBlock = {
       kind: 'tokenBlock',
-      network: order.network,
-      signer: order.auditorCertificate,
+      ...order.heading,
       number,
       previous,
       user: holder.publicKey,
@@ -105,5 +89,5 @@ export function prepareUser(order: UserOrder): PreparedUser {
     previous = signed.digest
     blocks.push(signed.bytes)
   }
-  return { publication, hashes, blocks }
+  return { hashes, blocks }
 }

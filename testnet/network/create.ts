@@ -33,8 +33,6 @@ export interface NetworkOptions {
   readonly validators: readonly string[]
   /** First port of the range to use; left out, the system chooses the ports. */
   readonly basePort?: number
-  /** What a token is worth, in minor units. */
-  readonly tokenValue?: bigint
   /** W0 of the auditors: tokens in a new user's blocks. */
   readonly blockSize?: number
   /** How auditors fold a user's trust. */
@@ -87,6 +85,8 @@ interface NetworkIdentity {
   readonly vendors: readonly Party[]
 }
 
+/** What a token of a local network is worth, in minor units. */
+export const localTokenValue = 1n
 const defaultBlockSize = 100
 /** A fifth, as in table 2 of the first paper. */
 const defaultWithholding = 2_000
@@ -184,7 +184,7 @@ async function createIdentity(options: NetworkOptions): Promise<NetworkIdentity>
   const vendors = await issueAll(options.vendors ?? [], 'vendor')
   const founders = auditors.filter(({ name }) => !options.newcomers?.includes(name))
   const members = [
-    ...banks.map(party => ({ party, tokenValue: options.tokenValue ?? 1n })),
+    ...banks.map(party => ({ party, tokenValue: localTokenValue })),
     ...[...founders, ...clientAuditors].map(party => ({ party, tokenValue: 0n })),
   ]
   const { timeoutMs, tokenLifeMs, paymentMs, clientBytesPerDay = defaultLimits.clientBytesPerDay } = options

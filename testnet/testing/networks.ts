@@ -6,7 +6,7 @@ import type { VerifiedAnswer } from '../../node/client/types.ts'
 import type { ListedBlock, NodeEvent } from '../../node/monitoring/http.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
 import { type BenchNetwork, openBenchNetwork } from '../bench/bench-network.ts'
-import { BlockLoad, takingTurns } from '../bench/block-load.ts'
+import { BlockLoad } from '../bench/block-load.ts'
 import { restartActor } from '../network/control.ts'
 import { type Actor, actorNamed } from '../network/folders.ts'
 import type { UpOptions } from '../network/network.ts'
@@ -155,7 +155,7 @@ export class TestNetwork {
 
   /** Makes users with tokens and signs their blocks: the users' first blocks, then their second ones, and so on. */
   async blocksToSubmit(users: number, blocksPerUser: number, tokensPerBlock: number): Promise<Uint8Array[]> {
-    return takingTurns(await this.bench.prepare(users, blocksPerUser, tokensPerBlock, () => {}))
+    return this.bench.prepare(users, blocksPerUser, tokensPerBlock, () => {})
   }
 
   /** Submits what earlier loads left of the prepared blocks. */
