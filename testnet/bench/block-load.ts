@@ -3,7 +3,7 @@
 import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { atMost } from '../../cli/shared/timers.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
-import { assert } from '../../proto/errors.ts'
+import { assert, MupibError } from '../../proto/errors.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import type { Progress } from '../network/network.ts'
 import { pause } from '../shared/waiting.ts'
@@ -37,14 +37,13 @@ export interface BlockLoadOptions {
   /** Shortest time from one block to the one that replaces it, in milliseconds. */
   readonly everyMs?: number
   /** Called with every answer. */
-  readonly onDecided?: (answer: VerifiedAnswer, latencyMs: number) => void
+  readonly onDecided?: (answer: VerifiedAnswer) => void
 }
 
 export class BlockLoad {
   /** Resolves when no block is left or the load has stopped; rejects if a block fails. */
   readonly ended: Promise<unknown>
-  /** Blocks decided so far. */
-  decided = 0
+  readonly #latenciesMs: number[] = []
   #isStopped = false
 
   /** Takes blocks from the iterator as needed, so the next load can continue with the rest. */
@@ -58,9 +57,9 @@ export class BlockLoad {
         const submittedAt = performance.now()
         const answer = await client.submit(record)
         assertAllValid(answer)
-        this.decided += 1
         const latencyMs = performance.now() - submittedAt
-        onDecided?.(answer, latencyMs)
+        this.#latenciesMs.push(latencyMs)
+        onDecided?.(answer)
         if (latencyMs < everyMs) await pause(everyMs - latencyMs)
       }
     }
@@ -69,17 +68,31 @@ export class BlockLoad {
     this.ended.catch(() => {})
   }
 
-  /** Waits while the load runs. Returns early if no block is left, and throws if one fails. */
-  async pass(seconds: number, signal: AbortSignal): Promise<void> {
-    await Promise.race([atMost(seconds * 1_000, this.ended), pause(seconds * 1_000, signal)])
-    signal.throwIfAborted()
+  /** Blocks decided so far. */
+  get decided(): number {
+    return this.#latenciesMs.length
   }
 
-  /** Waits as `pass` does; returns the tokens decided per second meanwhile. */
-  async rate(seconds: number, signal: AbortSignal): Promise<number> {
-    const [start, decided] = [performance.now(), this.decided]
+  /** Waits while the load runs. Returns early if no block is left, and throws if one fails. */
+  async pass(seconds: number, signal: AbortSignal): Promise<void> {
+    await atMost(seconds * 1_000, unlessAborted(signal, this.ended))
+  }
+
+  /** Waits as `pass` does; returns the milliseconds that each block decided meanwhile took. Throws `usage` if there is none. */
+  async latencies(seconds: number, signal: AbortSignal): Promise<number[]> {
+    const before = this.decided
     await this.pass(seconds, signal)
-    return ((this.decided - decided) * tokensPerBlock * 1000) / (performance.now() - start)
+    if (this.decided > before) return this.#latenciesMs.slice(before)
+    throw new MupibError('usage', 'nothing was decided after the warm-up', {
+      hint: 'measure for more --seconds, or shorten --warm-up if it uses up the prepared blocks',
+    })
+  }
+
+  /** Measures as `latencies` does; returns the tokens decided per second. */
+  async rate(seconds: number, signal: AbortSignal): Promise<number> {
+    const start = performance.now()
+    const { length } = await this.latencies(seconds, signal)
+    return (length * tokensPerBlock * 1000) / (performance.now() - start)
   }
 
   /** Stops the load and waits for the blocks in flight, which takes forever without a quorum: the signal ends the wait. */

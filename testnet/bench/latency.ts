@@ -28,13 +28,10 @@ export async function benchLatency(
     const steady = steadyRate * options.seconds
     const perUser = Math.ceil((recordsPerSecondMax * (options.warmUp + options.seconds) + steady) / users)
     const blocks = await bench.prepare(users, perUser, tokensPerBlock, progress)
-    const times: number[] = []
     progress(`submitting one record at a time for ${options.seconds} s`)
-    const onDecided = (_: unknown, latencyMs: number): void => void times.push(latencyMs)
-    const load = new BlockLoad(bench.auditor, blocks.slice(0, -steady).values(), { inFlight: 1, onDecided })
+    const load = new BlockLoad(bench.auditor, blocks.slice(0, -steady).values(), { inFlight: 1 })
     await load.pass(options.warmUp, signal)
-    times.length = 0
-    await load.pass(options.seconds, signal)
+    const times = await load.latencies(options.seconds, signal)
     await load.stop(signal)
     const detail = `${options.validators} validators, idle, ${times.length} records of ${tokensPerBlock} tokens`
     progress(`submitting ${steadyRate} records a second for ${options.seconds} s`)

@@ -1,5 +1,5 @@
 // The load of benchmarks is what the ledger takes: well-formed blocks in a chain, genuine tokens, published hashes.
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { checkForm } from '../../node/ledger/form.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -76,4 +76,15 @@ test('an interrupt ends the signing', async () => {
   const signing = prepareUsers([orderOf(1)], undefined, stop.signal)
   stop.abort(new MupibError('stopped', 'enough'))
   await expect(signing).rejects.toMatchObject({ code: 'stopped' })
+})
+
+test('a load whose blocks are used up yields no figure, and leaves no timer', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const { signal } = new AbortController()
+  const quick = { submit: async () => ({ verdict: {}, transactions: [] }) } as unknown as LedgerClient
+  const load = new BlockLoad(quick, prepareUser(orderOf(1)).blocks.values(), { inFlight: 1 })
+  expect(await load.latencies(60, signal)).toHaveLength(2)
+  await expect(load.rate(60, signal)).rejects.toMatchObject({ code: 'usage' })
+  expect(vi.getTimerCount()).toBe(0)
 })

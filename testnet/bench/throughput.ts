@@ -1,7 +1,6 @@
 // How many tokens a network finalizes in a second: token blocks signed beforehand, many in flight, over many users.
 
 import { rounded } from '../../cli/shared/statistics.ts'
-import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'
 import { type BenchNetwork, onBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
@@ -38,19 +37,13 @@ export async function measureThroughput(
   signal: AbortSignal,
 ): Promise<Throughput> {
   progress(`submitting for ${warmUp} + ${seconds} s, ${blocksInFlight} blocks in flight`)
-  const latenciesMs: number[] = []
-  const onDecided = (_: unknown, latencyMs: number): void => void latenciesMs.push(latencyMs)
-  const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight, onDecided })
+  const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
   await load.pass(warmUp, signal)
-  latenciesMs.length = 0
   const end = bench.measure()
-  await load.pass(seconds, signal)
+  const latenciesMs = await load.latencies(seconds, signal)
   const measured = end()
-  const decided = [...latenciesMs]
   await load.stop(signal)
-  if (decided.length === 0)
-    throw new MupibError('usage', 'nothing was decided after the warm-up', { hint: 'measure for more --seconds' })
-  return { ...measured, tokens: decided.length * tokensPerBlock, latenciesMs: decided }
+  return { ...measured, tokens: latenciesMs.length * tokensPerBlock, latenciesMs }
 }
 
 /** CPU seconds per million tokens. */
