@@ -15,6 +15,7 @@ import { localTokenValue } from '../network/create.ts'
 import type { Actor } from '../network/folders.ts'
 import { type Progress, type RunningNetwork, type UpOptions, upNetwork } from '../network/network.ts'
 import { cpuSeconds } from '../network/process-table.ts'
+import { sum } from '../shared/lists.ts'
 import { openScratch } from '../shared/scratch.ts'
 import { assertAllValid } from './block-load.ts'
 import { prepareUsers, spreadBlocks } from './prepare.ts'
@@ -53,6 +54,9 @@ export function measure({ processes }: Pick<RunningNetwork, 'processes'>): () =>
     cpu: new Map([...cpuNow()].map(([name, seconds]) => [name, seconds - (cpuBefore.get(name) ?? 0)])),
   })
 }
+
+/** Returns the CPU seconds of all processes but this one. */
+export const networkCpu = ({ cpu }: Measured): number => sum(cpu.values()) - (cpu.get('client') ?? 0)
 
 const hourMs = 3_600_000
 

@@ -6,7 +6,7 @@ import { partsOf } from '../../cli/shared/parts.ts'
 import { percentile, rounded } from '../../cli/shared/statistics.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Progress } from '../network/network.ts'
-import { type BenchNetwork, openBenchNetwork } from './bench-network.ts'
+import { type BenchNetwork, networkCpu, openBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
@@ -76,7 +76,7 @@ async function rateRows(
   const ends = ledgers.map(({ bench }) => bench.measure())
   const rates = await takeTurns(ledgers, from, to, signal)
   return ledgers.flatMap(({ tokens }, at) => {
-    const cpuSeconds = [...ends[at]!().cpu].reduce((sum, [name, used]) => (name === 'client' ? sum : sum + used), 0)
+    const cpuSeconds = networkCpu(ends[at]!())
     const ratios = rates[at]!.map((rate, turn) => rate / rates[0]![turn]!)
     const ratioAt = (share: number): number => rounded(percentile(ratios, share)!, 2)
     const rate = {

@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises'
 import { rounded } from '../../cli/shared/statistics.ts'
 import { type LockSuiteName, lockSuites } from '../../proto/channel/terms.ts'
 import type { Progress } from '../network/network.ts'
+import { sum } from '../shared/lists.ts'
 import { CountedChannel, type Counts, countedCalls, type Party } from './counted-channel.ts'
 import type { BenchRow } from './row.ts'
 
@@ -89,7 +90,7 @@ function phaseRows(suite: LockSuiteName): BenchRow[] {
     const detail = phases.map(phase => `${phaseName[phase]}: ${described(first[phase].counts[party])}`).join('; ')
     return {
       operation: `${suite}: calls of the ${party}, counted`,
-      value: all.reduce((sum, count) => sum + count, 0),
+      value: sum(all),
       unit: 'calls',
       detail,
     }
@@ -122,7 +123,7 @@ async function payOn(channels: readonly CountedChannel[], count: number, signal:
 
 /** The next `window` payments of each channel. */
 function measureWindow(channels: readonly CountedChannel[], window: number, label: string): PaymentCost {
-  const bytesOf = (): number => channels.reduce((sum, { bytes }) => sum + bytes, 0)
+  const bytesOf = (): number => sum(channels.map(({ bytes }) => bytes))
   const before = bytesOf()
   const { ms } = timed(() => {
     for (const channel of channels) channel.pay(window)

@@ -2,7 +2,7 @@
 
 import { percentile, rounded } from '../../cli/shared/statistics.ts'
 import type { Progress } from '../network/network.ts'
-import { onBenchNetwork } from './bench-network.ts'
+import { networkCpu, onBenchNetwork } from './bench-network.ts'
 import { measureCometbft, runCometbft } from './cometbft.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { blocksFor, measureThroughput, perMillion, type Throughput } from './throughput.ts'
@@ -22,13 +22,7 @@ function figuresOf(runs: readonly Throughput[]): Figures {
   return {
     tokensPerSecond: rounded(median(({ tokens, seconds }) => tokens / seconds)),
     medianMs: rounded(median(({ latenciesMs }) => percentile(latenciesMs, 0.5) ?? 0)),
-    cpuSecondsPerMillionTokens: median(run => {
-      const validators = [...run.cpu].filter(([name]) => name !== 'client')
-      return perMillion(
-        run,
-        validators.reduce((sum, [, used]) => sum + used, 0),
-      )
-    }),
+    cpuSecondsPerMillionTokens: median(run => perMillion(run, networkCpu(run))),
   }
 }
 

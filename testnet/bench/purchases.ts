@@ -6,6 +6,7 @@ import { type Customer, shop } from '../load/shop.ts'
 import type { Outcome } from '../load/shopper.ts'
 import type { Purchase } from '../load/trace/trace.ts'
 import { numbered, onScratchNetwork, type Progress, type RunningNetwork } from '../network/network.ts'
+import { sum } from '../shared/lists.ts'
 import { pause } from '../shared/waiting.ts'
 import { measure } from './bench-network.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
@@ -86,7 +87,7 @@ export function benchPurchases(
       const rate = delivered.length / measured.seconds
       const about = `${validators} validators, ${users} users, ${tokensPerPurchase} tokens each, ${rounded(measured.seconds)} s`
       const cpuMs = (cpu: number): number => rounded((cpu * 1_000) / delivered.length, 2)
-      const all = [...measured.cpu.values()].reduce((sum, one) => sum + one, 0)
+      const all = sum(measured.cpu.values())
       progress(`buying for ${seconds} s at a quarter of that rate`)
       const calm = await buyFor(customers, at, { seconds, warmUp: 2 }, rate / 4, signal)
       const times = calm.delivered.map(({ latencyMs }) => latencyMs)

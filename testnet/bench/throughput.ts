@@ -2,7 +2,8 @@
 
 import { rounded } from '../../cli/shared/statistics.ts'
 import type { Progress } from '../network/network.ts'
-import { type BenchNetwork, onBenchNetwork } from './bench-network.ts'
+import { sum } from '../shared/lists.ts'
+import { type BenchNetwork, type Measured, onBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
@@ -13,12 +14,9 @@ export interface ThroughputOptions extends BenchOptions {
 export const fullLoad = { tokensPerSecondMax: 60_000, blocksInFlight: 256 }
 
 /** What a load yielded after the warm-up. */
-export interface Throughput {
+export interface Throughput extends Measured {
   readonly tokens: number
-  readonly seconds: number
   readonly latenciesMs: readonly number[]
-  /** CPU seconds by process. */
-  readonly cpu: ReadonlyMap<string, number>
 }
 
 /** Prepares blocks for a measurement. If the network is faster than `fullLoad` expects, the measurement ends sooner. */
@@ -65,10 +63,7 @@ export async function benchThroughput(
       operation: 'tokens finalized',
       value: rounded(tokens / seconds),
       unit: 'tokens/s',
-      cpuSecondsPerMillionTokens: perMillion(
-        measured,
-        [...cpu.values()].reduce((sum, used) => sum + used, 0),
-      ),
+      cpuSecondsPerMillionTokens: perMillion(measured, sum(cpu.values())),
       detail: `${options.validators} validators, ${tokens} tokens in blocks of ${tokensPerBlock}, ${rounded(seconds)} s, synced storage`,
     },
     ...[...cpu].map(([name, used]) => ({

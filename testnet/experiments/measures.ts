@@ -1,5 +1,6 @@
 // The few numbers of a report by which runs are compared: over seeds, and over the values of a sweep.
 import type { Environment } from '../shared/environment.ts'
+import { sum } from '../shared/lists.ts'
 import type { Experiment } from './library.ts'
 import type { ExperimentReport, PurchaseCounts } from './report.ts'
 import type { EngineName } from './support.ts'
@@ -53,7 +54,7 @@ function throughputOf({ phases, series, durationMs }: ExperimentReport): number 
   const from = timeOf('warmUp') ?? 0
   const to = timeOf('healed') ?? durationMs
   const whole = series.tokens.filter((_, at) => at * series.everyMs >= from && (at + 1) * series.everyMs <= to)
-  const tokens = whole.reduce((sum, count) => sum + count, 0)
+  const tokens = sum(whole)
   return whole.length === 0 ? 0 : (tokens * 1_000) / (whole.length * series.everyMs)
 }
 

@@ -1,4 +1,6 @@
 // Creates users with a wallet or a purse, money and tokens.
+
+import { groupBy } from '../shared/lists.ts'
 import { CheatingShopper } from './cheating-shopper.ts'
 import { type Market, openUser } from './market.ts'
 import type { Customer } from './shop.ts'
@@ -26,9 +28,7 @@ export interface CustomerPlan {
 
 /** Returns the users of a trace, each with as many tokens as it needs. Throws `bad_input` for an impossible price. */
 export function customersOf(trace: readonly Purchase[], tokenValue: bigint): CustomerPlan[] {
-  const byName = new Map<string, Purchase[]>()
-  for (const purchase of trace) byName.set(purchase.user, [...(byName.get(purchase.user) ?? []), purchase])
-  return [...byName].map(([name, purchases]) => ({
+  return [...groupBy(trace, ({ user }) => user)].map(([name, purchases]) => ({
     name,
     purchases,
     isHonest: purchases.every(({ behaviour }) => behaviour === 'honest' || behaviour === 'replay'),

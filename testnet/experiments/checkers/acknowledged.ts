@@ -1,5 +1,7 @@
 // I3: every verdict that some client was given is read back, unchanged, from every sound node at the end. What a till or an auditor told a
 // user is on its disk whenever it dies.
+
+import { groupBy } from '../../shared/lists.ts'
 import type { Checker } from '../history.ts'
 import { brief, counted, eventsOf, Inquiry, soundOf } from './inquiry.ts'
 
@@ -16,18 +18,13 @@ export const acknowledgedSurvive: Checker = run => {
     inquiry.checked += payments
     for (const what of lacking) inquiry.broken(`${node} died and lacks ${what}`)
   }
-  const reads = new Map<string, Map<string, string | undefined>>()
-  for (const { node, record, answer } of eventsOf(run, 'read')) {
-    const ofNode = reads.get(node) ?? new Map<string, string | undefined>()
-    reads.set(node, ofNode)
-    ofNode.set(record, answer)
-  }
+  const reads = groupBy(eventsOf(run, 'read'), ({ node }) => node)
   const sound = soundOf(run)
   // a run that was broken off before the last reads has nothing to compare
   if (reads.size === 0) return inquiry.finding()
   for (const node of sound) {
-    const ofNode = reads.get(node)
-    if (!ofNode) {
+    const ofNode = new Map(reads.get(node)?.map(({ record, answer }) => [record, answer]))
+    if (ofNode.size === 0) {
       if (answers.size > 0) inquiry.broken(`${node} was not read at the end`)
       continue
     }

@@ -1,14 +1,16 @@
 // I11: a call that timed out is repeated safely: one record has one effect and one answer, however often it is handed in. A call whose end is
 // unknown may be found decided later; one that was decided is never refused afterwards.
+
+import { groupBy } from '../../shared/lists.ts'
 import type { Checker, TokenSpent } from '../history.ts'
-import { brief, counted, type EventOf, honestFinals, Inquiry } from './inquiry.ts'
+import { brief, counted, type EventOf, eventsOf, honestFinals, Inquiry } from './inquiry.ts'
 
 const answerOf = (height: number | undefined, tokens: readonly TokenSpent[]): string =>
   `${height ?? ''} ${tokens.map(({ serial, payload, verdict, use }) => `${serial}/${payload}=${verdict}${use ?? ''}`).join(' ')}`
 
 interface Attempt {
   readonly invoked: EventOf<'invoke'>
-  returned?: EventOf<'return'>
+  readonly returned: EventOf<'return'> | undefined
 }
 
 function checkAttempts(inquiry: Inquiry, record: string, attempts: readonly Attempt[]): void {
@@ -28,24 +30,14 @@ function checkAttempts(inquiry: Inquiry, record: string, attempts: readonly Atte
 
 export const repeatedOnce: Checker = run => {
   const inquiry = new Inquiry('I11', 'a repeated call has one effect and gets the same answer')
-  const attempts = new Map<string, Attempt[]>()
-  const calls = new Map<number, Attempt>()
-  for (const event of run.history) {
-    if (event.type === 'invoke') {
-      const attempt: Attempt = { invoked: event }
-      calls.set(event.call, attempt)
-      const ofRecord = attempts.get(event.record) ?? []
-      if (ofRecord.push(attempt) === 1) attempts.set(event.record, ofRecord)
-    } else if (event.type === 'return') {
-      const attempt = calls.get(event.call)
-      if (attempt) attempt.returned = event
-    }
-  }
+  const returns = new Map([...eventsOf(run, 'return')].map(event => [event.call, event]))
+  const calls = [...eventsOf(run, 'invoke')].map(invoked => ({ invoked, returned: returns.get(invoked.call) }))
+  const attempts = groupBy(calls, ({ invoked }) => invoked.record)
   let unknown = 0
   for (const [record, all] of attempts) {
     if (all.length < 2) continue
     inquiry.checked += 1
-    if (all[0]!.returned?.result !== 'ok') unknown += 1
+    if (all[0].returned?.result !== 'ok') unknown += 1
     checkAttempts(inquiry, record, all)
   }
   const heights = new Map<string, number>()

@@ -7,6 +7,7 @@ import { pairs } from '../../../cli/shared/output.ts'
 import { outputFile } from '../../../cli/shared/output-paths.ts'
 import type { Command } from '../../../cli/shared/program.ts'
 import { openNetwork } from '../../network/folders.ts'
+import { sum } from '../../shared/lists.ts'
 
 /** Adds `report` to `testnet`. */
 export function addReportCommand(testnet: Command): void {
@@ -28,8 +29,8 @@ export function addReportCommand(testnet: Command): void {
       const page = path.resolve(options.out ?? path.join(network.dir, 'report.html'))
       writeAtomic(page, reportPage(report))
       const { outcome, reasons, series, verdicts } = report
-      const tokens = Object.values(verdicts).reduce((sum, count) => sum + count, 0)
-      const blocks = series.blocks.reduce((sum, count) => sum + count, 0)
+      const tokens = sum(Object.values(verdicts))
+      const blocks = sum(series.blocks)
       output.result({ page, outcome, reasons, blocks, tokens }, result =>
         pairs([
           ['page', result.page],

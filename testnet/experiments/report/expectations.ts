@@ -1,5 +1,6 @@
 // What an experiment file expects beside the rules, and whether it came so.
 
+import { sum } from '../../shared/lists.ts'
 import { decisionTimes, type Recovery, verdictBoundMs } from '../checkers/healing.ts'
 import { endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
@@ -26,10 +27,7 @@ const stallMs = (run: Run): number =>
 /** Tokens decided in each second of a stretch. */
 function tokenRate(run: Run, from: number, to: number): number {
   const blocks = loadFinals(run).filter(({ at }) => at >= from && at < to)
-  const tokens = blocks.reduce(
-    (sum, { verdicts }) => sum + Object.values(verdicts).reduce((all, one) => all + one, 0),
-    0,
-  )
+  const tokens = sum(blocks.flatMap(({ verdicts }) => Object.values(verdicts)))
   return to <= from ? 0 : (tokens * 1_000) / (to - from)
 }
 
@@ -57,7 +55,7 @@ function channelExpectations({ expect: { channels } }: Manifest, run: Run): Expe
     found.push(atLeast(least, `refusals with ${code}`, count))
   }
   if (served !== undefined) {
-    const count = [...eventsOf(run, 'service')].reduce((sum, { arrived }) => sum + arrived, 0)
+    const count = sum([...eventsOf(run, 'service')].map(({ arrived }) => arrived))
     found.push(atLeast(served, 'units that arrived', count))
   }
   if (reputation !== undefined) {
@@ -96,7 +94,7 @@ export function expectationsOf(
   if (expect.rateKept !== undefined) {
     const [from, to] = faultPhase(run)
     // not what was decided then: the auditors' queues are still filling
-    const paid = deliveries(run).reduce((sum, { at, tokens }) => sum + (at < from ? tokens : 0), 0)
+    const paid = sum(deliveries(run).map(({ at, tokens }) => (at < from ? tokens : 0)))
     const kept = paid === 0 ? 0 : tokenRate(run, from, to) / ((paid * 1_000) / from)
     const seen = paid === 0 ? 'nothing was bought in the warm-up (lengthen phases.warmUp)' : percent(kept)
     found.push({

@@ -1,6 +1,7 @@
 // The sections of a report's page, each from the report to HTML. All text from outside goes through `escapeText`.
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
+import { groupBy, sum } from '../../shared/lists.ts'
 import type { Fault } from '../manifest.ts'
 import { misbehaviourText } from '../misbehaviour.ts'
 import type { ExperimentReport, Percentiles, ReportedFault } from '../report.ts'
@@ -64,8 +65,8 @@ function recoveryTile({ recovery }: ExperimentReport): string {
 /** What matters most, in figures. */
 export function tilesPart(report: ExperimentReport): string {
   const { latency, load, waiting, findings, verdicts, series, nodes } = report
-  const tokens = Object.values(verdicts).reduce((sum, count) => sum + count, 0)
-  const blocks = series.blocks.reduce((sum, count) => sum + count, 0)
+  const tokens = sum(Object.values(verdicts))
+  const blocks = sum(series.blocks)
   const tested = findings.filter(({ verdict }) => verdict !== 'idle')
   const holding = tested.filter(({ verdict }) => verdict === 'holds').length
   const idle = findings.length - tested.length
@@ -153,9 +154,7 @@ export function triedPart({ manifest, faults }: ExperimentReport): string {
   const withRole = (name: string): string =>
     network.byzantine[name] === undefined ? name : `${name} (${misbehaviourText(network.byzantine[name])})`
   // one that comes again stands in one row
-  const rows = [...new Set(faults.map(({ fault }) => fault))]
-    .sort((one, other) => one - other)
-    .map(number => faults.filter(({ fault }) => fault === number) as [ReportedFault, ...ReportedFault[]])
+  const rows = [...groupBy(faults, ({ fault }) => fault).values()].sort(([one], [other]) => one.fault - other.fault)
   const list = tableOf(rows, [
     { head: 'No.', cell: ([{ fault }]) => String(fault + 1) },
     { head: 'From', cell: ([{ fromMs }]) => timeText(fromMs), isNumber: true },
@@ -216,7 +215,7 @@ const verdictKinds = [
 /** How tokens came out, how long verdicts and payments took, and what it cost the auditors. */
 export function moneyPart(report: ExperimentReport): string {
   const { verdicts, load, latency, waiting, verdictLatency, insurance } = report
-  const total = Object.values(verdicts).reduce((sum, count) => sum + count, 0)
+  const total = sum(Object.values(verdicts))
   const kinds = verdictKinds.map(([code, name, colour]) => ({ code, name, colour, count: verdicts[code] ?? 0 }))
   const bar = kinds
     .filter(({ count }) => count > 0)

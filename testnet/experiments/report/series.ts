@@ -1,5 +1,6 @@
 // What a run did over time: tokens and blocks, views for each block, latencies; in stretches of equal length.
 import { percentile } from '../../../cli/shared/statistics.ts'
+import { sum } from '../../shared/lists.ts'
 import { type EventOf, endOf, eventsOf, firstFinals } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
 import type { ExperimentReport, Percentiles } from '../report.ts'
@@ -70,7 +71,7 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
     if (block.at < 0) continue
     const stretch = stretchAt(block.at)
     stretch.blocks += 1
-    stretch.tokens += Object.values(block.verdicts).reduce((sum, tokens) => sum + tokens, 0)
+    stretch.tokens += sum(Object.values(block.verdicts))
     if (before?.height === block.height - 1) stretch.views.push(block.view - before.view)
     before = block
   }
@@ -86,9 +87,7 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
     delivered: stretches.map(({ latencies }) => latencies.length),
     tokens: stretches.map(({ tokens }) => tokens),
     blocks: stretches.map(({ blocks }) => blocks),
-    viewsPerBlock: stretches.map(({ views }) =>
-      views.length === 0 ? undefined : views.reduce((sum, view) => sum + view, 0) / views.length,
-    ),
+    viewsPerBlock: stretches.map(({ views }) => (views.length === 0 ? undefined : sum(views) / views.length)),
     latencyP50: percentiles('latencies', 0.5),
     latencyP99: percentiles('latencies', 0.99),
     verdictP50: percentiles('verdictLatencies', 0.5),

@@ -5,6 +5,7 @@ import { percentile, rounded } from '../../../cli/shared/statistics.ts'
 import type { Digest } from '../../../proto/hash.ts'
 import type { Verdict } from '../../../proto/verdict.ts'
 import { type Environment, environmentText } from '../../shared/environment.ts'
+import { groupBy } from '../../shared/lists.ts'
 import type { Outcome } from '../shopper.ts'
 import { resultText } from './outcomes.ts'
 
@@ -122,15 +123,14 @@ export const verdictNames: Readonly<Record<Verdict, string>> = {
 const roundedOrNull = (value: number | undefined): number | null => (value === undefined ? null : rounded(value))
 
 function countsBy<T>(items: readonly T[], nameOf: (item: T) => string): Record<string, number> {
-  const counts: Record<string, number> = {}
-  for (const item of items) counts[nameOf(item)] = (counts[nameOf(item)] ?? 0) + 1
-  return counts
+  return Object.fromEntries([...groupBy(items, nameOf)].map(([name, { length }]) => [name, length]))
 }
 
 function userSummaries(outcomes: readonly Outcome[], trustStates: ReadonlyMap<string, UserTrust>): UserSummary[] {
+  const byUser = groupBy(outcomes, ({ purchase }) => purchase.user)
   return [...trustStates]
     .map(([user, { gamma, trust, blockSize }]) => {
-      const own = outcomes.filter(({ purchase }) => purchase.user === user)
+      const own = byUser.get(user) ?? []
       return {
         user,
         purchases: own.length,

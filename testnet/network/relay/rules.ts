@@ -1,5 +1,6 @@
 // What can be put on the links between validators, one direction at a time, and the sets of rules by which networks are broken.
 import { MupibError } from '../../../proto/errors.ts'
+import { groupBy } from '../../shared/lists.ts'
 
 /** One direction of a link: bytes that flow from a validator to another, whichever of the two dialled. */
 export interface Direction {
@@ -90,12 +91,10 @@ const ruleTexts: Readonly<Record<keyof LinkRules, (rules: LinkRules) => string |
 
 /** What is broken on the links of these validators, a line for each kind of it; empty if nothing is. */
 export function linksText(validators: readonly string[], broken: readonly LinkRule[]): string[] {
-  const byText = new Map<string, LinkRule[]>()
-  for (const link of broken) {
-    const names = Object.keys(link.rules) as (keyof LinkRules)[]
-    const text = names.flatMap(name => ruleTexts[name](link.rules) ?? []).join(', ')
-    byText.set(text, [...(byText.get(text) ?? []), link])
-  }
+  const byText = groupBy(broken, ({ rules }) => {
+    const names = Object.keys(rules) as (keyof LinkRules)[]
+    return names.flatMap(name => ruleTexts[name](rules) ?? []).join(', ')
+  })
   return [...byText].map(([text, links]) => {
     if (links.length === directionsOf(validators).length) return `all links: ${text}`
     return `${directionsText(links)}: ${text}`
