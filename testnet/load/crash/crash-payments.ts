@@ -6,11 +6,12 @@ import * as path from 'node:path'
 import { unlessAborted } from '../../../cli/shared/interrupt.ts'
 import { assert, MupibError } from '../../../proto/errors.ts'
 import { killActor, restartActor } from '../../network/control.ts'
-import type { Actor, NetworkFiles } from '../../network/folders.ts'
-import type { Progress } from '../../network/network.ts'
+import { type Actor, actorNamed, type NetworkFiles } from '../../network/folders.ts'
+import { numbered, type Progress } from '../../network/network.ts'
+import { sum } from '../../shared/lists.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { runProgram } from '../../shared/run-program.ts'
-import { pause } from '../../shared/waiting.ts'
+import { forAll, pause } from '../../shared/waiting.ts'
 import { forkTypeScript } from '../../shared/worker-pool.ts'
 import { type Market, openMarket, openUser } from '../market.ts'
 import type { ShopperReport } from './shopper.ts'
@@ -24,7 +25,6 @@ export interface CrashOptions {
 export interface CrashResult {
   readonly kills: Readonly<Record<string, number>>
   readonly purchases: number
-  readonly issued: number
   /** What does not hold; empty where everything does. */
   readonly faults: readonly string[]
 }
@@ -34,76 +34,34 @@ const pauseMsMax = 500
 /** What every user has to spend, in tokens. */
 const purseTokens = 100_000
 
-/** A wallet process, started again after each kill. */
-class Shopper {
-  readonly name: string
-  readonly #args: readonly string[]
-  #child: ChildProcess
-  #report: Promise<ShopperReport>
-
-  constructor(name: string, args: readonly string[]) {
-    this.name = name
-    this.#args = args
-    const { child, report } = this.#start()
-    this.#child = child
-    this.#report = report
-  }
-
-  #start(): { child: ChildProcess; report: Promise<ShopperReport> } {
-    const file = new URL('./shopper.ts', import.meta.url)
-    const child = forkTypeScript(file, this.#args, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] })
-    let said = ''
-    child.stderr!.setEncoding('utf8').on('data', (text: string) => {
-      said += text
-    })
-    const report = new Promise<ShopperReport>((resolve, reject) => {
-      child.on('message', (message: { type: string; report: ShopperReport }) => {
-        if (message.type === 'report') resolve(message.report)
-      })
-      child.once('exit', (code, signal) =>
-        reject(new MupibError('bug', `${this.name} ended (${code ?? signal}): ${said}`)),
-      )
-    })
-    report.catch(() => {})
-    return { child, report }
-  }
-
-  async kill(): Promise<void> {
-    const gone = once(this.#child, 'exit')
-    // one that has ended by itself has failed, and its report says why
-    if (!this.#child.kill('SIGKILL')) await this.#report
-    await gone
-    const { child, report } = this.#start()
-    this.#child = child
-    this.#report = report
-  }
-
-  /** Has it finish what is open; resolves with what it holds then. */
-  async finish(): Promise<ShopperReport> {
-    this.#child.send({ type: 'stop' }, () => {})
-    return this.#report
-  }
-
-  end(): void {
-    this.#child.kill('SIGKILL')
-  }
+/** One life of a wallet's process. */
+interface ShopperProcess {
+  readonly child: ChildProcess
+  /** What it holds once it was told to stop. Rejects if it ends before. */
+  readonly report: Promise<ShopperReport>
 }
 
-async function startShoppers(network: Market, { users, seed }: CrashOptions): Promise<Shopper[]> {
-  const { files, tokenValue } = network
-  const vendors = files.vendors.map(({ name }) => name)
-  return Promise.all(
-    Array.from({ length: users }, async (_, index) => {
-      const name = `shopper-${index + 1}`
-      await openUser(network, name, BigInt(purseTokens) * tokenValue)
-      return new Shopper(name, [path.join(files.usersFolder, name), String(seed + index), ...vendors])
-    }),
-  )
+function startShopper({ usersFolder, vendors }: NetworkFiles, name: string, seed: number): ShopperProcess {
+  const args = [path.join(usersFolder, name), String(seed), ...vendors.map(vendor => vendor.name)]
+  const file = new URL('./shopper.ts', import.meta.url)
+  const child = forkTypeScript(file, args, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] })
+  let said = ''
+  child.stderr!.setEncoding('utf8').on('data', (text: string) => {
+    said += text
+  })
+  const report = new Promise<ShopperReport>((resolve, reject) => {
+    child.once('message', resolve)
+    child.once('exit', (code, signal) => reject(new MupibError('bug', `${name} ended (${code ?? signal}): ${said}`)))
+  })
+  report.catch(() => {})
+  return { child, report }
 }
 
-async function killActorOnce(actor: Actor): Promise<void> {
-  await killActor(actor)
-  await restartActor(actor)
+async function killShopper({ child, report }: ShopperProcess): Promise<void> {
+  const gone = once(child, 'exit')
+  // one that has ended by itself has failed, and its report says why
+  if (!child.kill('SIGKILL')) await report
+  await gone
 }
 
 /** Kills and restarts under load, then counts. The network runs bank, auditor and at least one vendor. */
@@ -115,28 +73,39 @@ export async function crashPayments(
 ): Promise<CrashResult> {
   const random = new SeededRandom(options.seed)
   const network = openMarket(files)
-  const shoppers = await startShoppers(network, options)
+  const users = numbered('shopper', options.users)
+  await forAll(users, name => openUser(network, name, BigInt(purseTokens) * network.tokenValue))
+  const start = (name: string): ShopperProcess => startShopper(files, name, options.seed + users.indexOf(name))
+  const shoppers = new Map(users.map(name => [name, start(name)]))
   const kills: Record<string, number> = {}
   try {
-    const victims: (Actor | Shopper)[] = [files.bank, ...files.auditors, ...files.vendors, ...shoppers]
+    const victims = [files.bank, ...files.auditors, ...files.vendors].map(({ name }) => name).concat(users)
     for (let count = 1; count <= options.kills; count++) {
       signal.throwIfAborted()
       // the moment is the experiment: nobody waits on this pause
       await pause(random.integer(0, pauseMsMax))
       const victim = random.pick(victims)
-      kills[victim.name] = (kills[victim.name] ?? 0) + 1
-      await (victim instanceof Shopper ? victim.kill() : killActorOnce(victim))
+      kills[victim] = (kills[victim] ?? 0) + 1
+      const shopper = shoppers.get(victim)
+      if (shopper) {
+        await killShopper(shopper)
+        shoppers.set(victim, start(victim))
+      } else {
+        await killActor(actorNamed(files, victim))
+        await restartActor(actorNamed(files, victim))
+      }
       if (count % 10 === 0) progress(`${count} of ${options.kills} kills`)
     }
     progress('no more kills: wallets finish what is open')
-    const reports = await unlessAborted(signal, Promise.all(shoppers.map(shopper => shopper.finish())))
+    for (const { child } of shoppers.values()) child.send('stop', () => {})
+    const reports = await unlessAborted(signal, Promise.all([...shoppers.values()].map(({ report }) => report)))
     progress('the auditor sends what is queued, and the books are held against each other')
     const { outbox } = await network.auditor<{ outbox: Outbox }>('POST', '/flush', {})
     const { faults, ...counted } = await count(network, reports, signal)
     const isThrough = outbox.transfers.open === 0 && outbox.redemptions.open === 0
     return { kills, ...counted, faults: isThrough ? faults : [`the outbox holds ${JSON.stringify(outbox)}`, ...faults] }
   } finally {
-    for (const shopper of shoppers) shopper.end()
+    for (const { child } of shoppers.values()) child.kill('SIGKILL')
   }
 }
 
@@ -145,14 +114,7 @@ interface Outbox {
   readonly redemptions: { readonly open: number; readonly lastFailure?: string }
 }
 
-interface BankBooks {
-  readonly outstandingTokens: readonly {
-    readonly publication: number
-    readonly issued: number
-    readonly redeemed: number
-    readonly outstanding: number
-  }[]
-}
+type TokenState = 'issued' | 'redeemed' | 'outstanding'
 
 interface SoldItem {
   readonly payment: string
@@ -169,21 +131,17 @@ async function count(
   const expect = (holds: boolean, what: string): void => {
     if (!holds) faults.push(what)
   }
-  const books = await network.bank<BankBooks>('GET', '/books')
-  const sum = (of: (row: BankBooks['outstandingTokens'][number]) => number): number =>
-    books.outstandingTokens.reduce((total, row) => total + of(row), 0)
+  const books = await network.bank<{ outstandingTokens: Record<TokenState, number>[] }>('GET', '/books')
+  const booked = (state: TokenState): number => sum(books.outstandingTokens.map(row => row[state]))
   const free = reports.flatMap(report => report.free)
-  const spent = reports.reduce((total, { totals }) => total + (totals.spent ?? 0), 0)
+  const spent = sum(reports.map(report => report.spent))
   expect(new Set(free).size === free.length, 'a token is free in two wallets')
   expect(
-    sum(row => row.issued) === free.length + spent,
-    `issued ${sum(row => row.issued)}, but free ${free.length} and spent ${spent}`,
+    booked('issued') === free.length + spent,
+    `issued ${booked('issued')}, but free ${free.length} and spent ${spent}`,
   )
-  expect(sum(row => row.redeemed) === spent, `spent ${spent}, but redeemed ${sum(row => row.redeemed)}`)
-  expect(
-    sum(row => row.outstanding) === free.length,
-    `free ${free.length}, but outstanding ${sum(row => row.outstanding)}`,
-  )
+  expect(booked('redeemed') === spent, `spent ${spent}, but redeemed ${booked('redeemed')}`)
+  expect(booked('outstanding') === free.length, `free ${free.length}, but outstanding ${booked('outstanding')}`)
   const delivered = reports.flatMap(report => report.delivered)
   const sales = await Promise.all(files.vendors.map(vendor => salesOf(files, vendor, signal)))
   const sold = sales
@@ -200,7 +158,7 @@ async function count(
   expect(sold.length === bought.size, `wallets count ${bought.size} deliveries, vendors ${sold.length}`)
   const reconciled = await runProgram(['auditor', 'books', '--reconcile', '--dir', files.dir, '--json'], signal)
   expect(reconciled.exitCode === 0, `the books do not balance: ${reconciled.output || reconciled.errors}`)
-  return { purchases: sold.length, issued: sum(row => row.issued), faults }
+  return { purchases: sold.length, faults }
 }
 
 async function salesOf(files: NetworkFiles, vendor: Actor, signal: AbortSignal): Promise<readonly SoldItem[]> {

@@ -13,7 +13,8 @@ export interface ShopperReport {
   /** Serials of the tokens that can be spent. */
   readonly free: readonly string[]
   readonly delivered: readonly string[]
-  readonly totals: Readonly<Record<string, number>>
+  /** How many tokens it has spent. */
+  readonly spent: number
 }
 
 const [folder = '', seed = '0', ...vendors] = process.argv.slice(2)
@@ -45,8 +46,8 @@ const history = await shopper.wallet.history(1_000_000)
 const report: ShopperReport = {
   free: book.tokensIn('free').map(token => serialOf(home, token)),
   delivered: history.flatMap(entry => (entry.kind === 'payment' && entry.state === 'delivered' ? [entry.digest] : [])),
-  totals: { ...book.totals },
+  spent: book.totals.spent,
 }
-process.send!({ type: 'report', report })
+process.send!(report)
 await shopper.close()
 process.disconnect()
