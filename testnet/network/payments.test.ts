@@ -1,15 +1,18 @@
 // The payment system as real processes: killed at random moments it loses nothing and delivers nothing twice, and it answers a trace of the
 // paper's purchase model as the simulation does, purchase by purchase.
+
+import { once } from 'node:events'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { crashPayments } from '../load/crash/crash-payments.ts'
 import { closeAll } from '../load/customers.ts'
-import { openMarket } from '../load/market.ts'
+import { openMarket, openUser } from '../load/market.ts'
 import { resultText } from '../load/replay/outcomes.ts'
 import { openReplay, replay } from '../load/replay/replay.ts'
 import { generatePaperTrace } from '../load/trace/paper.ts'
+import { forkTypeScript } from '../shared/worker-pool.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { simulateTrace } from '../testing/replayed.ts'
 import { type RunningNetwork, upNetwork } from './network.ts'
@@ -76,3 +79,12 @@ test(
   },
   3 * failureLimitMs,
 )
+
+test('a wallet that is there to be killed ends with its parent', { timeout: failureLimitMs }, async () => {
+  await openUser(openMarket(network.files), 'orphan', 1n)
+  const args = [path.join(network.files.usersFolder, 'orphan'), '1', 'vendor-01']
+  const child = forkTypeScript(new URL('../load/crash/shopper.ts', import.meta.url), args, {})
+  onTestFinished(() => void child.kill('SIGKILL'))
+  child.disconnect()
+  expect(await once(child, 'exit')).toEqual([0, null])
+})

@@ -33,6 +33,9 @@ function* purchases(user: string): Generator<Purchase> {
 
 const ending = new AbortController()
 process.on('message', () => ending.abort())
+// without its parent, it would go on trying for ever
+process.on('disconnect', () => process.exit())
+if (!process.connected) process.exit()
 const shopper = await WalletShopper.open(openWalletHome(folder), options)
 await shopper.settle()
 await shop([{ shopper, purchases: purchases(shopper.name) }], {
