@@ -10,8 +10,6 @@ import { type Direction, directionsBetween, directionsOf, partitionRules } from 
 
 const hourMs = 3_600_000
 
-const namesOf = (network: NetworkFiles): string[] => network.validators.map(({ name }) => name)
-
 const listed = (text: string): string[] =>
   text
     .split(',')
@@ -48,9 +46,9 @@ function addPartitionAndHeal(testnet: Command): void {
     .does(async (output, text: string) => {
       const network = openNetwork(output.dir)
       const named = parseGroups(text)
-      const rules = partitionRules(namesOf(network), named)
+      const rules = partitionRules(network.names.validators, named)
       await (await relayOf(network)).set(rules)
-      const alone = namesOf(network).filter(name => !named.flat().includes(name))
+      const alone = network.names.validators.filter(name => !named.flat().includes(name))
       const groups = [...named, ...alone.map(name => [name])]
       output.result({ groups }, result => `cut off from each other: ${groupsText(result.groups)}`)
     })
@@ -86,7 +84,7 @@ function addDelay(testnet: Command): void {
       const network = openNetwork(output.dir)
       const relay = await relayOf(network)
       const { link } = options
-      const directions = link ? directionsBetween([link[0]], [link[1]]) : directionsOf(namesOf(network))
+      const directions = link ? directionsBetween([link[0]], [link[1]]) : directionsOf(network.names.validators)
       await addDelayTo(relay, directions, delayMs, options.jitter)
       const result = { delayMs, jitterMs: options.jitter, links: link ? [link] : 'all' }
       output.result(result, () =>

@@ -46,7 +46,7 @@ export class Steps {
   }
 
   /** The text of an experiment with the same faults at the same distances. */
-  experiment({ validators, auditors, byzantine }: NetworkFiles): string {
+  experiment({ names: { validators, auditors, byzantine } }: NetworkFiles): string {
     const start = this.#steps[0]?.from ?? Date.now()
     const end = Math.max(Date.now(), ...this.#steps.map(({ to }) => to ?? 0))
     return stringify({

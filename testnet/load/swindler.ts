@@ -47,8 +47,7 @@ export class Swindler {
   static async open(network: NetworkFiles, seed: number): Promise<Swindler> {
     const { actor, home } = await createOutsider(network, name)
     await openAccounts(network, [actor])
-    const auditors = network.auditors.map(auditor => auditor.name)
-    const swindler = new Swindler(home, auditors, seed)
+    const swindler = new Swindler(home, network.names.auditors, seed)
     swindler.#address = `${name}@${await listen(swindler.#server, { host: '127.0.0.1', port: 0 })}`
     return swindler
   }

@@ -14,7 +14,6 @@ import type { Role, TrustModel } from '../../proto/records.ts'
 import { lockName } from './folder-lock.ts'
 import {
   type Actor,
-  type Byzantine,
   checkPartyNames,
   defaultBanks,
   type NetworkFiles,
@@ -28,7 +27,7 @@ import {
 } from './folders.ts'
 import { checkPorts, type Listening, type Ports, portsFrom } from './ports.ts'
 
-export interface NetworkOptions {
+export interface NetworkOptions extends Partial<NetworkNames> {
   /** Names of the validators; their order is that of genesis. */
   readonly validators: readonly string[]
   /** First port of the range to use; left out, the system chooses the ports. */
@@ -39,24 +38,12 @@ export interface NetworkOptions {
   readonly trustModel?: TrustModel
   /** ρ: what auditors withhold of a payment, in basis points. */
   readonly withholding?: number
-  /** Names of the banks; default `bank`. Auditors and vendors name one after the other as their own. */
-  readonly banks?: readonly string[]
-  /** Names of the auditors; the first one is the users' own. */
-  readonly auditors?: readonly string[]
   /** Those of the auditors that get only a folder: they are not in genesis, have no account and are not started. */
   readonly newcomers?: readonly string[]
   /** Names of auditors that the genesis knows and no process runs: whoever starts the network speaks for them. */
   readonly clientAuditors?: readonly string[]
-  /** Names of the vendors. */
-  readonly vendors?: readonly string[]
   /** Vendors that leave the bank's signatures on tokens to the ledger. */
   readonly trustingVendors?: readonly string[]
-  /** Puts a relay between the validators: see docs/decisions/relays.md. */
-  readonly relay?: boolean
-  /** Validators that misbehave on purpose, and how. */
-  readonly byzantine?: Byzantine
-  /** What those draw their chance from. */
-  readonly seed?: number
   /** View timeout in milliseconds; left out, what suits so many validators on one machine. */
   readonly timeoutMs?: number
   /** How long tokens can be spent, in milliseconds. Auditors then have as long to settle them, and again to redeem them. */
@@ -267,7 +254,7 @@ function writeFolders(network: NetworkFiles, identity: NetworkIdentity, options:
 /** The relay's folder: its config, its ports if they are given, and an address book for each validator. */
 function writeRelay(network: NetworkFiles, relay: Actor, { http, links }: Ports): void {
   fs.mkdirSync(relay.folder, { recursive: true, mode: 0o700 })
-  const validators = network.validators.map(({ name }) => name)
+  const { validators } = network.names
   writeJson(relay.configFile, {
     validators,
     peers: `${path.relative(relay.folder, network.dir)}/peers.json`,
@@ -283,16 +270,6 @@ function writeRelay(network: NetworkFiles, relay: Actor, { http, links }: Ports)
   }
 }
 
-const namesIn = ({ validators, banks, auditors, vendors, relay, byzantine, seed }: NetworkOptions): NetworkNames => ({
-  validators,
-  banks: banks ?? defaultBanks,
-  auditors: auditors ?? defaultAuditors,
-  vendors: vendors ?? [],
-  relay: relay === true,
-  byzantine: byzantine ?? {},
-  seed: seed ?? 1,
-})
-
 /** A network is written into this folder inside its directory first. A making never deletes anything else. */
 const draftName = '.mupib-draft'
 
@@ -304,7 +281,7 @@ export const leftByMaking: readonly string[] = [lockName, draftName]
  * `name_taken`, `port_taken`, `permission`, `disk_full`.
  */
 export async function createNetwork(dir: string, options: NetworkOptions): Promise<NetworkFiles> {
-  const names = namesIn(options)
+  const names = { auditors: defaultAuditors, vendors: [], ...options }
   checkPartyNames(names)
   const network = networkFiles(dir, names)
   await checkPorts(portsFrom(network, options.basePort))

@@ -37,11 +37,12 @@ export const defaultBanks: readonly string[] = ['bank']
 /** Names of the processes that a network is made of. */
 export interface NetworkNames {
   readonly validators: readonly string[]
-  /** Left out, there is one, called `bank`. */
+  /** Left out, there is one, called `bank`. Auditors and vendors name one after the other as their own. */
   readonly banks?: readonly string[]
+  /** The first one is the users' own. */
   readonly auditors: readonly string[]
   readonly vendors: readonly string[]
-  /** True where a relay stands between the validators. */
+  /** True where a relay stands between the validators: see docs/decisions/relays.md. */
   readonly relay?: boolean
   /** Validators that misbehave on purpose, and how. */
   readonly byzantine?: Byzantine
@@ -82,8 +83,8 @@ export interface NetworkFiles {
   readonly vendors: readonly Actor[]
   /** What forwards between the validators, if there is one. */
   readonly relay: Actor | undefined
-  readonly byzantine: Byzantine
-  readonly seed: number
+  /** What all of this follows from. */
+  readonly names: Required<NetworkNames>
   /** Validators first, then banks, auditors and vendors, and the relay, which has no key, at the end. */
   readonly actors: readonly Actor[]
 }
@@ -113,7 +114,7 @@ function actorAt(dir: string, name: string, kind: ActorKind, own: string, comman
 /** Tells a validator that behaved well, whose folder this is, to misbehave from now on. */
 export const beginFileIn = (folder: string): string => path.join(folder, 'misbehave')
 
-function validatorAt(root: string, name: string, byzantine: Byzantine, seed: number): Actor {
+function validatorAt(root: string, name: string, { byzantine, seed }: Required<NetworkNames>): Actor {
   const folder = path.join('validators', name)
   const config = ['--config', path.join(folder, 'config.json')]
   const given = byzantine[name]
@@ -139,12 +140,19 @@ export function clientActor({ dir }: Pick<NetworkFiles, 'dir'>, name: string): A
 }
 
 /** Where the files of a network with these processes are; nothing is read or written. */
-export function networkFiles(dir: string, names: NetworkNames): NetworkFiles {
+export function networkFiles(dir: string, given: NetworkNames): NetworkFiles {
   const root = path.resolve(dir)
-  const byzantine = names.byzantine ?? {}
-  const seed = names.seed ?? 1
-  const validators = names.validators.map(name => validatorAt(root, name, byzantine, seed))
-  const banks = (names.banks ?? defaultBanks).map(name => actorAt(root, name, 'bank', name))
+  const names = {
+    validators: given.validators,
+    banks: given.banks ?? defaultBanks,
+    auditors: given.auditors,
+    vendors: given.vendors,
+    relay: given.relay === true,
+    byzantine: given.byzantine ?? {},
+    seed: given.seed ?? 1,
+  }
+  const validators = names.validators.map(name => validatorAt(root, name, names))
+  const banks = names.banks.map(name => actorAt(root, name, 'bank', name))
   const auditors = names.auditors.map(name => actorAt(root, name, 'auditor', name))
   const vendors = names.vendors.map(name => actorAt(root, name, 'vendor', path.join('vendors', name)))
   const relay = names.relay
@@ -166,8 +174,7 @@ export function networkFiles(dir: string, names: NetworkNames): NetworkFiles {
     auditors,
     vendors,
     relay,
-    byzantine,
-    seed,
+    names,
     actors: [...validators, ...banks, ...auditors, ...vendors, ...(relay ? [relay] : [])],
   }
 }
@@ -200,55 +207,19 @@ export function openNetwork(dir: string): NetworkFiles {
       hint: 'start one with "mupib testnet up", or name its directory with --dir',
     })
   const file = networkFileOf(path.resolve(dir))
-  const {
-    version,
-    validators,
-    banks = defaultBanks,
-    auditors,
-    vendors,
-    relay,
-    byzantine,
-    seed,
-  } = readJson(file, 'bad_config') as Partial<NetworkFile>
-  if (
-    version !== 2 ||
-    !areNames(validators) ||
-    !areNames(banks) ||
-    !areNames(auditors) ||
-    !areNames(vendors) ||
-    !areAdversaries(byzantine ?? {}) ||
-    validators.length * banks.length * auditors.length === 0
-  )
+  const names = readJson(file, 'bad_config') as NetworkFile
+  const { version, validators, banks = defaultBanks, auditors, vendors, byzantine } = names
+  const hasEveryRole = [validators, banks, auditors].every(list => areNames(list) && list.length > 0)
+  if (version !== 2 || !hasEveryRole || !areNames(vendors) || !areAdversaries(byzantine ?? {}))
     throw new MupibError('bad_config', `${file} does not list the network's processes`, {
       hint: 'remove the directory and start a new network',
     })
-  const others = { relay: relay === true, byzantine: byzantine ?? {}, seed: seed ?? 1 }
-  return networkFiles(dir, { validators, banks, auditors, vendors, ...others })
+  return networkFiles(dir, names)
 }
-
-const namesOf = (actors: readonly Actor[]): string[] => actors.map(({ name }) => name)
-
-const namesIn = ({
-  validators,
-  banks,
-  auditors,
-  vendors,
-  relay,
-  byzantine,
-  seed,
-}: NetworkFiles): Required<NetworkNames> => ({
-  validators: namesOf(validators),
-  banks: namesOf(banks),
-  auditors: namesOf(auditors),
-  vendors: namesOf(vendors),
-  relay: relay !== undefined,
-  byzantine,
-  seed,
-})
 
 /** Writes network.json: from then on the directory holds a network. */
 export function writeNetworkFile(network: NetworkFiles): void {
-  const content: NetworkFile = { version: 2, ...namesIn(network) }
+  const content: NetworkFile = { version: 2, ...network.names }
   writeJson(network.networkFile, content)
 }
 
@@ -271,7 +242,7 @@ export function checkPartyNames({ validators, banks = defaultBanks, auditors, ve
 
 /** Returns the network with one more vendor; nothing is written. Throws `name_taken`. */
 export function withVendor(network: NetworkFiles, name: string): NetworkFiles {
-  const names = namesIn(network)
+  const { names } = network
   const grown = { ...names, vendors: [...names.vendors, name] }
   checkPartyNames(grown)
   return networkFiles(network.dir, grown)

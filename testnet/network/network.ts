@@ -153,7 +153,7 @@ function checkSameOptions(network: NetworkFiles, options: UpOptions): void {
       refuse(`has ${option} ${has ?? 'unset'}, not ${asked}`, option)
   }
   for (const kind of ['validators', 'banks', 'auditors', 'vendors'] as const) {
-    const names = network[kind].map(({ name }) => name)
+    const names = network.names[kind]
     compare(`--${kind}`, options[kind], typeof options[kind] === 'object' ? names : names.length)
   }
   for (const { trust, withholding } of network.auditors.map(readConfigFile)) {

@@ -37,7 +37,7 @@ export async function makeVendor(
   const listening = { http: { host: '127.0.0.1', port: 0 } }
   const addresses = readJson(network.servicesFile, 'bad_config') as Record<string, string>
   // one without an address has not joined yet
-  const auditors = network.auditors.map(auditor => auditor.name).filter(auditor => auditor in addresses)
+  const auditors = network.names.auditors.filter(auditor => auditor in addresses)
   const config = actorConfig('vendor', shared, listening, { auditors, trustingVendors }, name)
   writeJson(configFile, { ...(config as object), ...own })
 }

@@ -216,7 +216,7 @@ async function openLoads(
     see,
   })
   cleanups.push(() => probes.close())
-  const vendors = market.files.vendors.map(({ name }) => name).filter(name => name !== tillName)
+  const vendors = market.files.names.vendors.filter(name => name !== tillName)
   const stock = load.stock === undefined ? seconds : load.stock / 1_000
   const purchases = await PurchaseLoad.open(market, load, {
     vendors,

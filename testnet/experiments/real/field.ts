@@ -84,7 +84,7 @@ export class Field {
     // one for each process that is starting
     setMaxListeners(0, this.#over.signal)
     this.files = network.files
-    this.validators = network.files.validators.map(({ name }) => name)
+    this.validators = network.files.names.validators
     this.#recorder = recorder
     this.#newcomers = new Set(this.files.auditors.flatMap(({ name }) => (network.processes.has(name) ? [] : [name])))
     for (const [name, started] of network.processes) {

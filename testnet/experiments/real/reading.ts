@@ -40,7 +40,7 @@ function marketOf({ market, field }: RealRun): Market {
 
 /** Returns the tills that still wait for an auditor when every payment has had its time. */
 async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[]> {
-  let tills = field.files.vendors.map(({ name }) => name).filter(name => !field.revoked.has(name))
+  let tills = field.files.names.vendors.filter(name => !field.revoked.has(name))
   await holdsWithin(manifest.load.deadline + 2 * pauses.capMs, againMs, async () => {
     const told = await Promise.all(
       tills.map(name => field.get<{ presented: number; waiting: number }>(name, '/status')),

@@ -221,7 +221,7 @@ export async function runningNetwork(network: NetworkFiles): Promise<{ manifest:
     .sort((one, other) => one.at - other.at)
   const run: EngineRun = {
     engine: 'real',
-    validators: network.validators.map(({ name }) => name),
+    validators: network.names.validators,
     adversaries: [],
     lost: [],
     timeoutMs: timing.timeoutMs,

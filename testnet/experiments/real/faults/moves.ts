@@ -8,7 +8,7 @@ type Role = 'bank' | 'auditor'
 
 /** Has the party in a folder name the bank or auditor that comes so many places after its present one. */
 function nameAnother({ field: { files } }: FaultContext, folder: string, role: Role, places: 1 | -1): void {
-  const names = files[`${role}s`].map(({ name }) => name)
+  const names = files.names[`${role}s`]
   editConfig<Record<Role, string>>(path.join(folder, 'config.json'), config => ({
     [role]: names.at((names.indexOf(config[role]) + places) % names.length),
   }))
