@@ -62,7 +62,6 @@ export const runFiles = {
 
 export interface RunRecord {
   readonly report: ExperimentReport
-  readonly page: string
   readonly history: readonly HistoryEvent[]
   /** The experiment file. */
   readonly text: string
@@ -70,7 +69,7 @@ export interface RunRecord {
 }
 
 /** Writes what a run left into its folder. */
-export function writeRun(folder: string, { report, page, history, text, code }: RunRecord): void {
+export function writeRun(folder: string, { report, history, text, code }: RunRecord, page: string): void {
   for (const [name, content] of Object.entries(code)) writeAtomic(path.join(folder, name), content)
   writeAtomic(path.join(folder, runFiles.manifest), text)
   writeAtomic(path.join(folder, runFiles.history), history.map(event => `${toJson(event)}\n`).join(''))

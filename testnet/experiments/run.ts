@@ -37,7 +37,7 @@ export async function runTrial(trial: Trial, { isRepeated, ...options }: RunTria
   const report = buildReport(manifest, { ...run, repeatedTraceHash: again?.traceHash }, trial.command)
   // what lies beside the report is named as it lies there
   const text = Object.keys(code).length === 0 ? trial.text : formatManifest(manifest)
-  return { report, page: reportPage(report), history: run.history, text, code }
+  return { report, history: run.history, text, code }
 }
 
 /** Runs a trial and leaves everything of it in the folder. */
@@ -46,6 +46,6 @@ export async function runInto(trial: Trial, { folder, ...options }: RunTrialOpti
   mkdirSync(own, { recursive: true })
   const record = await runTrial(trial, { ...options, folder: own })
   removeIfEmpty(own)
-  writeRun(folder, record)
+  writeRun(folder, record, reportPage(record.report))
   return record.report
 }
