@@ -113,7 +113,7 @@ function addUpAndDown(testnet: Command): void {
   testnet
     .command('console')
     .description('show the running network in the browser, with controls that break it')
-    .addHelpText('after', '\nExample:\n  mupib testnet console --dir /tmp/seven')
+    .examples('mupib testnet console --dir /tmp/seven')
     .does(async output => {
       const network = networkOf(output)
       const { openNetworkConsole } = await import('./console/open.ts')
@@ -128,7 +128,7 @@ function addUpAndDown(testnet: Command): void {
   testnet
     .command('down')
     .description('stop every process of the network; safe to repeat')
-    .addHelpText('after', '\nExample:\n  mupib testnet down --dir /tmp/seven')
+    .examples('mupib testnet down --dir /tmp/seven')
     .does(async output => {
       const { reapAbandoned } = await import('./shared/scratch.ts')
       const { killStrays } = await import('./network/strays.ts')
@@ -160,7 +160,7 @@ function addFaults(testnet: Command): void {
     testnet
       .command(`${name} <name>`)
       .description(`${description}; "leader" is whoever leads now`)
-      .addHelpText('after', `\nExamples:\n  mupib testnet ${name} v2\n  mupib testnet ${name} leader`)
+      .examples(`mupib testnet ${name} v2`, `mupib testnet ${name} leader`)
       .does(async (output, actorName: string) => {
         const network = networkOf(output)
         const actor = actorNamed(network, actorName === 'leader' ? await currentLeader(network) : actorName)
@@ -193,10 +193,9 @@ function addGenerate(testnet: Command): void {
       wholeNumber(1, 1_000_000),
     )
     .requiredOption('--out <dir>', 'new directory for the folders', outputFolder)
-    .addHelpText(
-      'after',
-      '\nExamples:\n  mupib testnet generate --hosts a.example.org,b.example.org,10.0.0.3,[fd00::4]:4005 --out ./net\n' +
-        '  mupib testnet generate --members members/*.json --out ./net',
+    .examples(
+      'mupib testnet generate --hosts a.example.org,b.example.org,10.0.0.3,[fd00::4]:4005 --out ./net',
+      'mupib testnet generate --members members/*.json --out ./net',
     )
     .does(async (output, options: GenerateOptions) => {
       const { hosts, members, out, clientGb } = options

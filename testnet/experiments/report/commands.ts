@@ -15,7 +15,7 @@ export function addReportCommand(testnet: Command): void {
     .command('report')
     .description('a page of what the network has done so far, from its logs and from the validators that run')
     .option('--out <file>', 'where the page goes (default: report.html in its directory)', outputFile)
-    .addHelpText('after', '\nExample:\n  mupib testnet report --out ./network.html')
+    .examples('mupib testnet report --out ./network.html')
     .does(async (output, options: { out?: string }) => {
       const network = openNetwork(output.dir)
       // drawing takes a while to load, and no other command needs it

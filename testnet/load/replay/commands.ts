@@ -40,18 +40,14 @@ export function addReplayCommands(testnet: Command): void {
       // the folder of the proofs may be new, and is made before the outcomes are written
       const isWithProofs = outcomes !== undefined && proofs !== undefined && resolve(outcomes, '..') === resolve(proofs)
       if (outcomes !== undefined && (!isWithProofs || statOf(proofs))) outputFile(outcomes)
-      const chosen = {
-        ...(speed === undefined ? {} : { speed }),
-        ...(proofs === undefined ? {} : { proofsDir: proofs }),
-        ...(outcomes === undefined ? {} : { outcomesFile: outcomes }),
-      }
+      const chosen = { speed, proofsDir: proofs, outcomesFile: outcomes, dir: output.dir }
       const { replayPurchases } = await import('./replay-command.ts')
-      await interruptible(signal => replayPurchases(purchases, { ...chosen, dir: output.dir }, output, signal))
+      await interruptible(signal => replayPurchases(purchases, chosen, output, signal))
     })
   testnet
     .command('demo')
     .description('start a network of its own, replay the shipped day of purchases, verify proofs, stop everything')
-    .addHelpText('after', '\nExample:\n  mupib testnet demo')
+    .examples('mupib testnet demo')
     .does(async output => {
       const purchases = readTrace(shippedTrace)
       const { replayPurchases } = await import('./replay-command.ts')

@@ -26,11 +26,11 @@ import {
 } from './summary.ts'
 
 export interface RunTraceOptions {
-  readonly speed?: number
+  readonly speed?: number | undefined
   /** Keeps the proof files here, and the genesis file by which they are checked; left out, none is kept. */
-  readonly proofsDir?: string
+  readonly proofsDir?: string | undefined
   /** Writes what became of each purchase, with γ and W after it, into this CSV file. */
-  readonly outcomesFile?: string
+  readonly outcomesFile?: string | undefined
 }
 
 /** What `mupib verify` says in one line: what was proved, or why nothing is. */
