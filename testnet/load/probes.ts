@@ -11,7 +11,7 @@ import { Writer } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Digest, digestOf, sha256, zeroDigest } from '../../proto/hash.ts'
 import { type SignedRecord, signRecord } from '../../proto/records.ts'
-import type { Seen, TokenSpent } from '../experiments/history.ts'
+import type { CallResult, Seen, TokenSpent } from '../experiments/history.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
@@ -58,8 +58,6 @@ interface Made {
   readonly record: SignedRecord
   readonly spent: readonly TokenSpent[]
 }
-
-type CallResult = 'ok' | 'refused' | 'unknown'
 
 /** What all sequences share. */
 interface Shared extends ProbeOptions {

@@ -116,10 +116,6 @@ class NodeWatch {
     this.blocks.push({ ...block, node: this.name, at: this.#recorder.now, time: Date.parse(block.time) })
     this.#onBlock(block)
   }
-
-  get height(): number {
-    return this.blocks.at(-1)?.height ?? 0
-  }
 }
 
 export class Observer {

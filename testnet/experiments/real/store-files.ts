@@ -1,7 +1,6 @@
 // Damage to the files of a stopped LevelDB store, drawn from a seed: a bit flipped, the end of the newest log cut off.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { assert } from '../../../proto/errors.ts'
 import type { SeededRandom } from '../../shared/random.ts'
 
 export type FileType = 'log' | 'table' | 'manifest' | 'current'
@@ -54,7 +53,6 @@ export function tearTail(store: string, random: SeededRandom): Damage | undefine
   const place = path.join(store, file)
   const { size } = fs.statSync(place)
   const cut = random.integer(1, Math.min(size, 4_096))
-  assert(cut <= size, 'no more is cut off than there is')
   fs.truncateSync(place, size - cut)
   return { file, text: `${cut} of ${size} bytes cut off the end of ${file}` }
 }

@@ -2,7 +2,6 @@
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
 import { groupBy, sum } from '../../shared/lists.ts'
-import type { Fault } from '../manifest.ts'
 import { misbehaviourText } from '../misbehaviour.ts'
 import type { ExperimentReport, Percentiles, ReportedFault } from '../report.ts'
 import { amountText, countText, digestText, loadText, roleText, timeText, warningsOf } from './text.ts'
@@ -84,18 +83,6 @@ ${load ? tile('Purchases delivered', countText(load.delivered), `of ${countText(
 /** A fault of the file, each time that it began. */
 type FaultTimes = readonly [ReportedFault, ...ReportedFault[]]
 
-/** A fault's own settings, as the file has them. */
-function settingsText(fault: Fault | undefined): string {
-  if (!fault) return ''
-  const { at: _at, lasts: _lasts, every, action: _action, ...settings } = fault
-  const texts = Object.entries(settings).map(([name, value]) =>
-    `${name} ${typeof value === 'string' ? value : JSON.stringify(value)}`
-      .replaceAll(/["{}[\]]/g, '')
-      .replaceAll(',', ', '),
-  )
-  return [...texts, ...(every === undefined ? [] : [`again every ${timeText(every)}`])].join('; ')
-}
-
 /** What differs from time to time stands once for each time, in their order: `leader` is another one every time. */
 function eachOf(times: FaultTimes, of: (fault: ReportedFault) => string): string {
   const texts = times.map(of)
@@ -164,9 +151,9 @@ export function triedPart({ manifest, faults }: ExperimentReport): string {
     {
       head: 'What',
       cell: times => {
-        const [{ fault, skipped }] = times
+        const [{ skipped }] = times
         if (skipped !== undefined) return `not given by this engine: ${skipped}`
-        return eachOf(times, ({ text }) => text) || settingsText(manifest.faults[fault])
+        return eachOf(times, ({ text }) => text)
       },
     },
     ...(faults.some(({ recovery }) => recovery)
