@@ -77,7 +77,7 @@ export type Progress = (line: string) => void
 
 const defaultValidators = 4
 /** Its ports and sockets grow with the square of this; what is larger is for measuring, not for breaking. */
-const relayedValidatorsMax = 31
+export const relayedValidatorsMax = 31
 
 /** Names of so many parties of a kind, numbered from 1; the first bank and the first auditor have no number. */
 export const numbered = (word: string, count: number): string[] =>

@@ -55,6 +55,13 @@ describe('an experiment in a simulated world', () => {
     expect((await run({})).traceHash).toBe(first.traceHash)
   })
 
+  it.for([
+    { network: { validators: 32, delay: '50ms' } },
+    { network: { validators: 32 }, faults: [{ isolate: { nodes: 'v1' } }] },
+  ])('is refused if it needs a relay and is too large for one', async parts => {
+    await expect(run(parts)).rejects.toMatchObject({ code: 'usage' })
+  })
+
   it('leaves nothing in memory, so that a search can run thousands', async () => {
     const killing = { faults: [{ for: '300ms', kill: { nodes: ['auditor', 'vendor-1'] } }] }
     const event = new WeakRef(await run(killing).then(({ history }) => history[0]!))

@@ -17,9 +17,9 @@ import { thiefClient } from '../../load/thief.ts'
 import { clockShiftOf, setClock } from '../../network/clock/clock.ts'
 import { trustingOf } from '../../network/create.ts'
 import { type Byzantine, beginFileIn } from '../../network/folders.ts'
-import { numbered, type RunningNetwork, upNetwork } from '../../network/network.ts'
+import { numbered, type RunningNetwork, relayedValidatorsMax, upNetwork } from '../../network/network.ts'
 import { RelayClient } from '../../network/relay/client.ts'
-import { directionsOf, ruleAll } from '../../network/relay/rules.ts'
+import { directionsOf, type LinkRules, ruleAll } from '../../network/relay/rules.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { openScratch } from '../../shared/scratch.ts'
 import { whenPassed } from '../../shared/waiting.ts'
@@ -31,7 +31,7 @@ import { flushAll } from './books.ts'
 import { addChannelParties, startChannels } from './channel-load.ts'
 import { Disks, disksMissing } from './disks.ts'
 import type { FaultContext } from './faults/fault.ts'
-import { runFaults, targetsOf } from './faults/index.ts'
+import { isOfLinks, runFaults, targetsOf } from './faults/index.ts'
 import { LinkBook } from './faults/link-book.ts'
 import { takeSnapshot } from './faults/stores.ts'
 import { Field } from './field.ts'
@@ -79,6 +79,10 @@ async function openNetwork(
   cleanups: Cleanup[],
 ): Promise<RunningNetwork> {
   const { validators, banks, auditors, timeout, tokenLife, paymentTime, bytesPerDay } = manifest.network
+  if (validators > relayedValidatorsMax && (baseRules(manifest) || manifest.faults.some(isOfLinks)))
+    throw new MupibError('usage', `${validators} validators have no relay that could slow or break their links`, {
+      hint: `use at most ${relayedValidatorsMax}, or leave the links as they are`,
+    })
   const dir = path.join(scratch, 'network')
   cleanups.push(async () => keepLogs(dir, path.join(folder, 'logs')))
   const vendors = numbered('vendor', manifest.load.vendors)
@@ -151,6 +155,13 @@ async function diskTargets(manifest: Manifest, field: Field): Promise<string[]> 
   return field.resolve([...new Set(targets.map(target => (target === 'leader' ? 'validators' : target)))])
 }
 
+/** Returns what every link does without any fault; undefined if it only passes bytes on. */
+function baseRules({ network: { delay, jitter, kilobytesPerSecond } }: Manifest): LinkRules | undefined {
+  const late = { delayMs: delay, jitterMs: jitter }
+  if (kilobytesPerSecond !== undefined) return { ...late, bytesPerSecond: kilobytesPerSecond * 1_000 }
+  return delay + jitter > 0 ? late : undefined
+}
+
 async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[]): Promise<RealRun> {
   const { progress, signal, scratch, seed } = options
   const recorder = new Recorder()
@@ -168,10 +179,8 @@ async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[
   await Promise.all(onDisks.map(name => disks.attach(name)))
   const market = openMarket(network.files)
   const links = new LinkBook(network.files.relay && RelayClient.of(network.files), field.validators)
-  const { delay, jitter, kilobytesPerSecond } = manifest.network
-  const speed = kilobytesPerSecond === undefined ? {} : { bytesPerSecond: kilobytesPerSecond * 1_000 }
-  if (delay + jitter > 0 || kilobytesPerSecond !== undefined)
-    await links.put(baseLinks, ruleAll(directionsOf(field.validators), { delayMs: delay, jitterMs: jitter, ...speed }))
+  const rules = baseRules(manifest)
+  if (rules) await links.put(baseLinks, ruleAll(directionsOf(field.validators), rules))
   progress('users get certificates, accounts and tokens')
   const { purchases, probes } = await openLoads(manifest, market, recorder, seed, cleanups)
   const run: RealRun = {

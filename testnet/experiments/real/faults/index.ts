@@ -31,6 +31,9 @@ export async function beginFault(context: FaultContext, action: Action): Promise
   return begin(context, 'nodes' in action ? { ...action, nodes: await context.field.resolve(action.nodes) } : action)
 }
 
+/** Returns whether a fault is given by the relay. */
+export const isOfLinks = ({ action }: Action): boolean => action in links
+
 /** Targets that a fault names, as the file has them. */
 export const targetsOf = (action: Action): readonly string[] => ('nodes' in action ? action.nodes : [])
 

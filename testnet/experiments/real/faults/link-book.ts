@@ -25,7 +25,7 @@ export function combined(a: LinkRules, b: LinkRules): LinkRules {
   }
 }
 
-/** Of a network without a relay, which has one validator, there are no links. */
+/** Does nothing without a relay: then there is one validator, or the experiment leaves the links alone. */
 export class LinkBook {
   readonly #relay: RelayClient | undefined
   readonly #directions: readonly Direction[]
