@@ -11,7 +11,6 @@ import { SeededRandom } from '../../shared/random.ts'
 import { pause } from '../../shared/waiting.ts'
 import { check } from '../checkers/index.ts'
 import type { EngineOptions, EngineRun } from '../engine.ts'
-import type { Finding } from '../history.ts'
 import { type Manifest, manifestSchema } from '../manifest.ts'
 import { type FaultPhase, realEngine, runReal } from './engine.ts'
 import { beginFault } from './faults/index.ts'
@@ -171,12 +170,14 @@ function partsOf(wanted: Wanted): Part[] {
   ]
 }
 
-const problemsIn = (findings: readonly Finding[], run: EngineRun): string[] => [
-  ...findings
+/** Returns why a run does not show that nothing was lost. */
+export const problemsIn = (run: EngineRun): string[] => [
+  ...check(run)
     .filter(({ verdict }) => verdict === 'broken')
     .map(({ invariant, evidence }) => `${invariant}: ${evidence.slice(0, 3).join('; ')}`),
   ...run.history.flatMap(event => (event.type === 'bug' ? [`${event.node}: ${event.text}`] : [])),
   ...(run.lost.length > 0 ? [`lost: ${run.lost.join(', ')}`] : []),
+  ...(run.history.some(({ type }) => type === 'money') ? [] : ['the money could not be counted']),
 ]
 
 /** Has every checker look at what a run saw. */
@@ -184,7 +185,7 @@ function checking(experiment: (...given: Parameters<Part['run']>) => Promise<Eng
   return async (options, counts) => {
     const run = await experiment(options, counts)
     const { history } = run
-    const problems = problemsIn(check(run), run)
+    const problems = problemsIn(run)
     // whoever looks for what went wrong has everything that was seen
     if (problems.length > 0) writeAtomic(path.join(options.folder, 'run.json'), JSON.stringify(run))
     for (const event of history)
