@@ -13,6 +13,7 @@ import type { HistoryEvent } from '../history.ts'
 import type { ExperimentReport } from '../report.ts'
 import { buildReport } from './build.ts'
 import { reportPage } from './page.ts'
+import { timeText } from './text.ts'
 
 const run = plausibleRun()
 const command = 'mupib experiment run rough-afternoon --engine simulated --seed 7'
@@ -135,4 +136,8 @@ describe('the page', () => {
     expect(open.requests.toSorted()).toEqual(['/a.png', '/c.js'])
     expect(open.console).not.toEqual([])
   })
+})
+
+test('a time is rounded up to the full minute', () => {
+  expect(timeText(179_700)).toBe('3 min 0 s')
 })
