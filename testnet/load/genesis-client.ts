@@ -1,12 +1,15 @@
 // Auditors that genesis names and that no process runs: whoever has their keys hands records to the ledger directly.
 import * as path from 'node:path'
+import type { HolderPayment } from '../../cli/shared/payment.ts'
 import { connectLedger } from '../../node/client/client.ts'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { readGenesis, readIdentity } from '../../node/config.ts'
+import { layOutTokens } from '../../node/ledger/form.ts'
 import { assert } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { SigningKey } from '../../proto/keys.ts'
+import { type SignedRecord, signRecord } from '../../proto/records.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 
 export interface GenesisClient {
@@ -43,4 +46,16 @@ export async function openGenesisClient(
 ): Promise<GenesisClient> {
   const { seed, genesis, ...signer } = genesisSigner(files, name)
   return { name, ...signer, ledger: await connectLedger({ genesis, seed, peersFile }) }
+}
+
+/** Signs a block of one payment that follows `last`. Only a user's first block names W0. */
+export function signBlock(
+  { heading, key }: Pick<GenesisClient, 'heading' | 'key'>,
+  payment: HolderPayment & { readonly holder: Uint8Array },
+  last: { readonly number: number; readonly digest: Digest },
+  { w0, pending }: { readonly w0: number; readonly pending: boolean },
+): SignedRecord {
+  const terms = last.number === 0 ? ({ w0, model: 'neutral', rounding: 'floor' } as const) : undefined
+  const place = { number: last.number + 1, previous: last.digest, user: payment.holder }
+  return signRecord({ kind: 'tokenBlock', ...heading, ...place, ...layOutTokens([payment]), pending, terms }, key)
 }

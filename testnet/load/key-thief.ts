@@ -13,9 +13,8 @@ import type { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
 import type { Accomplice } from './accomplice.ts'
 import type { Baiter } from './baiter.ts'
-import type { GenesisClient } from './genesis-client.ts'
+import { type GenesisClient, signBlock } from './genesis-client.ts'
 import { unlessBug } from './shopper.ts'
-import { stolenBlock } from './thief.ts'
 import type { WalletShopper } from './wallet-shopper.ts'
 
 const lookEveryMs = 20
@@ -66,7 +65,7 @@ function submit({ ledger }: GenesisClient, { onRecord }: KeyTheft, record: Signe
 
 async function putInBlock(thief: GenesisClient, theft: KeyTheft, payment: PresentedPayment): Promise<void> {
   const last = await thief.ledger.sequenceHead('tokenBlock', payment.holder)
-  await submit(thief, theft, stolenBlock(thief, payment, last, { w0: 100, pending: theft.random.fraction() < 0.5 }))
+  await submit(thief, theft, signBlock(thief, payment, last, { w0: 100, pending: theft.random.fraction() < 0.5 }))
 }
 
 async function layBait(thief: GenesisClient, theft: KeyTheft): Promise<void> {

@@ -6,17 +6,17 @@ import * as path from 'node:path'
 import { readJson, writeAtomic } from '../../cli/shared/files.ts'
 import { atMost } from '../../cli/shared/timers.ts'
 import type { VerifiedAnswer } from '../../node/client/types.ts'
-import { type LooseToken, layOutTokens } from '../../node/ledger/form.ts'
+import type { LooseToken } from '../../node/ledger/form.ts'
 import { Writer } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Digest, digestOf, sha256, zeroDigest } from '../../proto/hash.ts'
-import { type SignedRecord, signRecord } from '../../proto/records.ts'
+import { digestOf, sha256, zeroDigest } from '../../proto/hash.ts'
+import type { SignedRecord } from '../../proto/records.ts'
 import type { CallResult, Seen, TokenSpent } from '../experiments/history.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
 import { CheatingShopper } from './cheating-shopper.ts'
-import { type GenesisClient, openGenesisClient } from './genesis-client.ts'
+import { type GenesisClient, openGenesisClient, signBlock } from './genesis-client.ts'
 import { type Market, openUser } from './market.ts'
 import { serialOf } from './shopper.ts'
 
@@ -76,8 +76,7 @@ class Sequence {
   readonly #shared: Shared
   /** Tokens that the holder's other sequence spends as well. */
   readonly #due: LooseToken[][] = []
-  #number = 0
-  #previous: Digest = zeroDigest
+  #last = { number: 0, digest: zeroDigest }
   other: Sequence | undefined
 
   constructor(client: GenesisClient, holder: CheatingShopper, shared: Shared) {
@@ -128,25 +127,14 @@ class Sequence {
       'information',
       new Writer(64)
         .text(this.#client.name)
-        .u64(this.#number + 1)
+        .u64(this.#last.number + 1)
         .finish(),
     )
     const payment = purse.sign(tokens, { auditor: this.#client.name, time: Date.now(), information })
-    const { groups, transactions } = layOutTokens([payment])
-    const record = signRecord(
-      {
-        kind: 'tokenBlock',
-        ...this.#client.heading,
-        number: this.#number + 1,
-        previous: this.#previous,
-        user: home.key.publicKey,
-        pending: true,
-        terms: this.#number === 0 ? { w0, model: 'neutral', rounding: 'floor' } : undefined,
-        groups,
-        transactions,
-      },
-      this.#client.key,
-    )
+    const record = signBlock(this.#client, { ...payment, holder: home.key.publicKey }, this.#last, {
+      w0,
+      pending: true,
+    })
     return {
       record,
       spent: tokens.map(token => ({ serial: serialOf(home, token), payload: payment.digest, verdict: undefined })),
@@ -156,22 +144,19 @@ class Sequence {
   async #spend(tokens: readonly LooseToken[]): Promise<void> {
     const { random } = this.#shared
     const made = this.#make(tokens)
-    const before = { number: this.#number, previous: this.#previous }
+    const before = this.#last
     this.#follow(made.record)
     const more = random.fraction() < overtakingShare ? this.#next() : []
     const later = more.length > 0 ? this.#make(more) : undefined
     const overtaking = later && this.#decided(later)
-    if (!(await this.#decided(made))) {
-      this.#number = before.number
-      this.#previous = before.previous
-    } else if (later && (await overtaking)) this.#follow(later.record)
+    if (!(await this.#decided(made))) this.#last = before
+    else if (later && (await overtaking)) this.#follow(later.record)
     await overtaking
     if (random.fraction() < repeatShare) await this.#call(made)
   }
 
   #follow({ record, digest }: SignedRecord): void {
-    this.#number = record.number
-    this.#previous = digest
+    this.#last = { number: record.number, digest }
   }
 
   /** Hands a block in until the ledger has decided it. Returns false if it is refused, or the probes end. */

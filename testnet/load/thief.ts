@@ -1,13 +1,10 @@
 // An admitted auditor that puts payments into its own blocks although they name another one, to be the first to use
 // their tokens. It sees them as soon as a wallet has signed them.
-import type { PresentedPayment } from '../../cli/shared/payment.ts'
-import { layOutTokens } from '../../node/ledger/form.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
-import { type SignedRecord, signRecord } from '../../proto/records.ts'
+import { zeroDigest } from '../../proto/hash.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
-import { type GenesisClient, openGenesisClient } from './genesis-client.ts'
+import { type GenesisClient, openGenesisClient, signBlock } from './genesis-client.ts'
 import { unlessBug } from './shopper.ts'
 import type { WalletShopper } from './wallet-shopper.ts'
 
@@ -21,18 +18,6 @@ export interface TheftRates {
   readonly thefts: number
   /** W0 of the auditors. */
   readonly blockSize: number
-}
-
-/** Signs a block of one payment that follows `last`. Only a user's first block names W0. */
-export function stolenBlock(
-  { heading, key }: Pick<GenesisClient, 'heading' | 'key'>,
-  payment: PresentedPayment,
-  last: { readonly number: number; readonly digest: Digest },
-  { w0, pending }: { readonly w0: number; readonly pending: boolean },
-): SignedRecord {
-  const terms = last.number === 0 ? ({ w0, model: 'neutral', rounding: 'floor' } as const) : undefined
-  const place = { number: last.number + 1, previous: last.digest, user: payment.holder }
-  return signRecord({ kind: 'tokenBlock', ...heading, ...place, ...layOutTokens([payment]), pending, terms }, key)
 }
 
 export class Thief {
@@ -68,7 +53,7 @@ export class Thief {
         if (signal.aborted || entry.kind !== 'payment' || entry.number <= seen) continue
         seen = entry.number
         if (this.#random.fraction() >= this.#rates.thefts) continue
-        const record = stolenBlock(this.#client, entry.payment, last, { w0: this.#rates.blockSize, pending: false })
+        const record = signBlock(this.#client, entry.payment, last, { w0: this.#rates.blockSize, pending: false })
         const answer = await ledger.submit(record).catch(unlessBug)
         if ('verdict' in answer && answer.verdict.refusal === undefined)
           last = { number: last.number + 1, digest: record.digest }
