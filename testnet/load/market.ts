@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { openAuditorHome } from '../../cli/auditor/home.ts'
+import type { Reconciled } from '../../cli/auditor/reconcile.ts'
 import { type StatementOfJson, wholeStatement } from '../../cli/bank/json.ts'
 import { identityOf } from '../../cli/shared/actor-home.ts'
 import { statOf } from '../../cli/shared/files.ts'
@@ -21,6 +22,7 @@ import { type Presentation, signStatement, statementToJson } from '../../proto/s
 import { bankOperator } from '../network/accounts.ts'
 import { type Actor, actorNamed, type NetworkFiles, withVendor } from '../network/folders.ts'
 import { makeVendor } from '../network/vendors.ts'
+import { askProgram } from '../shared/run-program.ts'
 
 /** Calls a service as its operator. */
 export type Operator = ReturnType<typeof ownService>
@@ -75,6 +77,12 @@ export function openMarket(files: NetworkFiles): Market {
     auditors,
     auditor: auditors.get(files.auditor.name)!,
   }
+}
+
+/** Has an auditor hold its books against those of banks, vendors and ledger. Throws `refused` if it cannot. */
+export function reconcile({ files }: Market, signal: AbortSignal, auditor = files.auditor.name): Promise<Reconciled> {
+  const dir = auditor === files.auditor.name ? files.dir : actorNamed(files, auditor).folder
+  return askProgram(['auditor', 'books', '--reconcile', '--dir', dir], `${auditor} cannot reconcile`, signal)
 }
 
 /** Opens a user's account with this money at every bank, and creates its wallet if it has none. */

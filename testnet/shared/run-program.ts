@@ -1,5 +1,6 @@
 // Runs `mupib …`, or another program, as a process of its own and gives what it printed.
 import { type SpawnOptions, spawn } from 'node:child_process'
+import { MupibError } from '../../proto/errors.ts'
 import { programFile } from '../network/process-table.ts'
 
 export interface ProgramResult {
@@ -12,6 +13,13 @@ export interface ProgramResult {
 /** Runs `mupib` with arguments. Resolves when the process ended; a signal ends it early. */
 export const runProgram = (args: readonly string[], signal?: AbortSignal): Promise<ProgramResult> =>
   runToEnd(process.execPath, [programFile, ...args], { signal })
+
+/** Runs `mupib` and returns the result that it prints. Throws `refused` with the text `failure` if there is none. */
+export async function askProgram<T>(args: readonly string[], failure: string, signal: AbortSignal): Promise<T> {
+  const { output, errors } = await runProgram([...args, '--json'], signal)
+  if (output === '') throw new MupibError('refused', `${failure}: ${errors.trim()}`)
+  return JSON.parse(output) as T
+}
 
 /** Runs any program. Resolves when the process ended; a signal ends it early. */
 export function runToEnd(file: string, args: readonly string[], options: SpawnOptions = {}): Promise<ProgramResult> {

@@ -1,16 +1,13 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
 import { checkOf } from '../../../cli/auditor/audit.ts'
-import type { Reconciled } from '../../../cli/auditor/reconcile.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { eventOf } from '../../../cli/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type Market, type Operator, statementAt } from '../../load/market.ts'
+import { type Market, type Operator, reconcile, statementAt } from '../../load/market.ts'
 import type { PurchaseLoad } from '../../load/purchase-load.ts'
 import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
-import { actorNamed } from '../../network/folders.ts'
-import { runProgram } from '../../shared/run-program.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
 import type { MoneySeen, Seen } from '../history.ts'
 import type { StoredChain } from './stores.ts'
@@ -118,15 +115,12 @@ async function issuedBy([bank, call]: readonly [string, Operator]): Promise<Bank
 
 /** Has an auditor hold its books against those of its banks and of the vendors. */
 async function accountsOf(
-  { files }: Market,
+  market: Market,
   auditor: string,
   revoked: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<MoneySeen['books']> {
-  const dir = auditor === files.auditor.name ? files.dir : actorNamed(files, auditor).folder
-  const { output, errors } = await runProgram(['auditor', 'books', '--reconcile', '--dir', dir, '--json'], signal)
-  if (output === '') throw new MupibError('unreachable', `${auditor} cannot reconcile: ${errors}`)
-  const { checks, unchecked, inFlight } = JSON.parse(output) as Reconciled
+  const { checks, unchecked, inFlight } = await reconcile(market, signal, auditor)
   // a revoked till does not answer even its operator
   const [missing] = unchecked.filter(({ check }) => ![...revoked].some(name => check === `what ${name} has delivered`))
   if (missing) throw new MupibError('unreachable', `${auditor} cannot reconcile: ${missing.reason}`)

@@ -4,16 +4,16 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import * as path from 'node:path'
 import { unlessAborted } from '../../../cli/shared/interrupt.ts'
-import { assert, MupibError } from '../../../proto/errors.ts'
+import { MupibError } from '../../../proto/errors.ts'
 import { killActor, restartActor } from '../../network/control.ts'
 import { type Actor, actorNamed, type NetworkFiles } from '../../network/folders.ts'
 import { numbered, type Progress } from '../../network/network.ts'
 import { sum } from '../../shared/lists.ts'
 import { SeededRandom } from '../../shared/random.ts'
-import { runProgram } from '../../shared/run-program.ts'
+import { askProgram } from '../../shared/run-program.ts'
 import { forAll, pause } from '../../shared/waiting.ts'
 import { forkTypeScript } from '../../shared/worker-pool.ts'
-import { type Market, openMarket, openUser } from '../market.ts'
+import { type Market, openMarket, openUser, reconcile } from '../market.ts'
 import type { ShopperReport } from './shopper.ts'
 
 export interface CrashOptions {
@@ -143,7 +143,7 @@ async function count(
   expect(booked('redeemed') === spent, `spent ${spent}, but redeemed ${booked('redeemed')}`)
   expect(booked('outstanding') === free.length, `free ${free.length}, but outstanding ${booked('outstanding')}`)
   const delivered = reports.flatMap(report => report.delivered)
-  const sales = await Promise.all(files.vendors.map(vendor => salesOf(files, vendor, signal)))
+  const sales = await Promise.all(files.vendors.map(vendor => salesOf(vendor, signal)))
   const sold = sales
     .flat()
     .filter(({ state }) => state === 'delivered')
@@ -156,13 +156,10 @@ async function count(
     'a vendor delivered what no wallet counts as spent',
   )
   expect(sold.length === bought.size, `wallets count ${bought.size} deliveries, vendors ${sold.length}`)
-  const reconciled = await runProgram(['auditor', 'books', '--reconcile', '--dir', files.dir, '--json'], signal)
-  expect(reconciled.exitCode === 0, `the books do not balance: ${reconciled.output || reconciled.errors}`)
+  const reconciled = await reconcile(network, signal)
+  expect(reconciled.holds, `the books do not balance: ${JSON.stringify(reconciled)}`)
   return { purchases: sold.length, faults }
 }
 
-async function salesOf(files: NetworkFiles, vendor: Actor, signal: AbortSignal): Promise<readonly SoldItem[]> {
-  const { exitCode, output, errors } = await runProgram(['vendor', 'sales', '--dir', vendor.folder, '--json'], signal)
-  assert(exitCode === 0, `vendor sales of ${vendor.name} in ${files.dir}: ${errors}`)
-  return JSON.parse(output) as SoldItem[]
-}
+const salesOf = ({ name, folder }: Actor, signal: AbortSignal): Promise<SoldItem[]> =>
+  askProgram(['vendor', 'sales', '--dir', folder], `${name} cannot list its sales`, signal)

@@ -4,12 +4,11 @@ import * as path from 'node:path'
 import { writeAtomic } from '../../../cli/shared/files.ts'
 import { toJson } from '../../../cli/shared/output.ts'
 import type { VerifiedFile } from '../../../cli/verify/verify.ts'
-import { MupibError } from '../../../proto/errors.ts'
 import type { Progress } from '../../network/network.ts'
 import { environment } from '../../shared/environment.ts'
-import { type ProgramResult, runProgram } from '../../shared/run-program.ts'
+import { askProgram, type ProgramResult, runProgram } from '../../shared/run-program.ts'
 import { closeAll } from '../customers.ts'
-import type { Market } from '../market.ts'
+import { type Market, reconcile } from '../market.ts'
 import type { Customer } from '../shop.ts'
 import type { Purchase } from '../trace/trace.ts'
 import { outcomesCsv } from './outcomes.ts'
@@ -59,23 +58,6 @@ async function checkProofs(
   return (await Promise.all(checks)).flat()
 }
 
-/** Has `mupib auditor books --reconcile` hold the stores of bank, auditor, vendors and ledger against each other. */
-async function booksOf({ files, auditor }: Market, signal: AbortSignal): Promise<BooksSummary> {
-  const [{ decided }, { output, errors }] = await Promise.all([
-    auditor<Pick<BooksSummary, 'decided'>>('GET', '/books'),
-    runProgram(['auditor', 'books', '--reconcile', '--dir', files.dir, '--json'], signal),
-  ])
-  if (output === '') throw new MupibError('refused', `the books could not be compared: ${errors.trim()}`)
-  const { holds, checks } = JSON.parse(output) as Omit<BooksSummary, 'decided'>
-  return { holds, checks, decided }
-}
-
-async function findingsOf({ files }: Market, signal: AbortSignal): Promise<FindingSummary[]> {
-  const { output, errors } = await runProgram(['evidence', 'list', '--dir', files.dir, '--json'], signal)
-  if (output === '') throw new MupibError('refused', `the evidence could not be listed: ${errors.trim()}`)
-  return JSON.parse(output) as FindingSummary[]
-}
-
 function progressOf(total: number, progress: Progress): (done: number) => void {
   const step = Math.max(1, Math.floor(total / 10))
   const start = performance.now()
@@ -117,15 +99,20 @@ export async function runTrace(
     if (options.outcomesFile !== undefined) writeAtomic(options.outcomesFile, outcomesCsv(outcomes))
     const blocks = (await decidedBlocks(network)).filter(({ digest }) => !blocksBefore.has(digest))
     progress('checking one proof of each verdict kind offline, and the books of bank, auditor, vendors and ledger')
-    const [checks, books, findings, trustStates] = await Promise.all([
+    const [checks, reconciled, { decided }, findings, trustStates] = await Promise.all([
       checkProofs(blocks, network, proofsDir, signal),
-      booksOf(network, signal),
-      findingsOf(network, signal),
+      reconcile(network, signal),
+      network.auditor<Pick<BooksSummary, 'decided'>>('GET', '/books'),
+      askProgram<FindingSummary[]>(
+        ['evidence', 'list', '--dir', files.dir],
+        'the evidence could not be listed',
+        signal,
+      ),
       Promise.all(customers.map(async ({ shopper }) => [shopper.name, await trustOf(network, shopper)] as const)),
     ])
     const summary = {
       ...summarize(outcomes, blocks, new Map(trustStates), seconds),
-      books,
+      books: { holds: reconciled.holds, checks: reconciled.checks, decided },
       findings,
       environment: environment(),
     }
