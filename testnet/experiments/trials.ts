@@ -26,16 +26,17 @@ const toldEvery = 20
 
 /** What each trial came to, in their order; fewer where it ends at a failure. All of them are of one engine. */
 export async function runTrials(trials: readonly Trial[], options: TrialsOptions): Promise<RunResult[]> {
+  if (trials[0]?.engine !== 'real') return onCores(trials, options)
   const scratch = path.join(options.folder, 'scratch')
   mkdirSync(scratch)
   try {
-    return await (trials[0]?.engine === 'real' ? inTurn(trials, scratch, options) : onCores(trials, scratch, options))
+    return await inTurn(trials, scratch, options)
   } finally {
     rmSync(scratch, { recursive: true, force: true })
   }
 }
 
-async function onCores(trials: readonly Trial[], scratch: string, options: TrialsOptions): Promise<RunResult[]> {
+async function onCores(trials: readonly Trial[], options: TrialsOptions): Promise<RunResult[]> {
   const { progress, signal, endsAtFailure, keepIn } = options
   const answers: WorkAnswer[] = []
   let next = 0
@@ -48,7 +49,7 @@ async function onCores(trials: readonly Trial[], scratch: string, options: Trial
     next: () => {
       if (next >= end) return undefined
       const at = next++
-      return { trial: trials[at]!, scratch, keepIn: keepIn?.[at] }
+      return { trial: trials[at]!, keepIn: keepIn?.[at] }
     },
     onAnswer: (answer, number) => {
       answers[number] = answer

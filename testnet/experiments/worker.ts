@@ -1,6 +1,4 @@
 // One core's worker for many simulated runs: takes trials, gives what they are compared by.
-import { mkdtempSync, rmSync } from 'node:fs'
-import * as path from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
 import { type RunResult, resultOf } from './measures.ts'
 import { runInto, runTrial } from './run.ts'
@@ -8,8 +6,6 @@ import type { Trial } from './trial.ts'
 
 export interface WorkOrder {
   readonly trial: Trial
-  /** Where the run may write; what it leaves there is removed. */
-  readonly scratch: string
   /** Everything of the run is left there. */
   readonly keepIn: string | undefined
 }
@@ -20,19 +16,17 @@ export type WorkAnswer = { readonly result: RunResult } | { readonly failure: Re
 // a Ctrl-C goes to all processes of a terminal; whoever gave the orders ends this one
 for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => {})
 
-async function answer({ trial, scratch, keepIn }: WorkOrder): Promise<WorkAnswer> {
-  const folder = mkdtempSync(path.join(scratch, 'run-'))
+async function answer({ trial, keepIn }: WorkOrder): Promise<WorkAnswer> {
   try {
-    const options = { progress: () => {}, signal: new AbortController().signal, isRepeated: false }
+    // a simulation writes only into its own world
+    const options = { folder: '', progress: () => {}, signal: new AbortController().signal, isRepeated: false }
     const report = await (keepIn === undefined
-      ? runTrial(trial, { ...options, folder }).then(record => record.report)
+      ? runTrial(trial, options).then(record => record.report)
       : runInto(trial, { ...options, folder: keepIn }))
     return { result: resultOf(report) }
   } catch (error) {
     if (error instanceof MupibError) return { failure: error.toJSON() }
     throw error
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
   }
 }
 
