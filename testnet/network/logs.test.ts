@@ -3,7 +3,7 @@ import * as fs from 'node:fs'
 import { expect, test } from 'vitest'
 import { inScratch } from '../shared/scratch.ts'
 import { clientActor } from './folders.ts'
-import { inOrder, logLineJson, logLineText, readLogs } from './logs.ts'
+import { inOrder, type LogLine, logLineJson, logLineText, readLogs } from './logs.ts'
 
 const at = (process: string, second: number, event: string) => ({
   process,
@@ -48,3 +48,20 @@ test.each([1, 17, 100, 500])('the last %d lines are given whole, however long th
     expect(given).toEqual(lines.slice(-count))
   }),
 )
+
+test('a log that is followed gives whole lines and whole characters', () =>
+  inScratch('logs', async dir => {
+    const actor = clientActor({ dir }, 'anna')
+    fs.mkdirSync(actor.folder, { recursive: true })
+    const line = Buffer.from('γ\n')
+    const given: string[] = []
+    const enough = new AbortController()
+    const take = ({ text }: LogLine): void => {
+      if (given.push(text) === 1) fs.appendFileSync(actor.logFile, line.subarray(1))
+      else enough.abort()
+    }
+    const following = readLogs([actor], 0, take, enough.signal)
+    fs.writeFileSync(actor.logFile, Buffer.concat([line, line.subarray(0, 1)]))
+    await following
+    expect(given).toEqual(['γ', 'γ'])
+  }))

@@ -1,9 +1,6 @@
 // Reading the logs of a network's processes as one, once or as they grow: lines of all processes in the order of their times.
 import * as fs from 'node:fs'
 import type { Actor } from './folders.ts'
-import { lastLogLines } from './start-process.ts'
-
-const chunkBytes = 64 * 1024
 
 /** A line of a process's log. */
 export interface LogLine {
@@ -11,41 +8,49 @@ export interface LogLine {
   readonly text: string
 }
 
-/** Hands on the whole lines that a file gained since the last call. */
-class LogReader {
-  readonly #actor: Actor
-  #offset: number
-  #rest = ''
-
-  constructor(actor: Actor) {
-    this.#actor = actor
-    this.#offset = fs.existsSync(actor.logFile) ? fs.statSync(actor.logFile).size : 0
+/** Returns what a file holds from an offset on; nothing if there is no file. */
+function bytesFrom(file: string, offset: number): Buffer {
+  const buffer = Buffer.alloc(Math.max(0, sizeOf(file) - offset))
+  if (buffer.length === 0) return buffer
+  const handle = fs.openSync(file, 'r')
+  try {
+    return buffer.subarray(0, fs.readSync(handle, buffer, 0, buffer.length, offset))
+  } finally {
+    fs.closeSync(handle)
   }
+}
 
-  read(): LogLine[] {
-    if (!fs.existsSync(this.#actor.logFile)) return []
-    const found: LogLine[] = []
-    const handle = fs.openSync(this.#actor.logFile, 'r')
-    try {
-      const buffer = Buffer.alloc(chunkBytes)
-      for (;;) {
-        const count = fs.readSync(handle, buffer, 0, chunkBytes, this.#offset)
-        if (count === 0) return found
-        this.#offset += count
-        const lines = (this.#rest + buffer.toString('utf8', 0, count)).split('\n')
-        this.#rest = lines.pop() ?? ''
-        for (const text of lines) found.push({ process: this.#actor.name, text })
-      }
-    } finally {
-      fs.closeSync(handle)
-    }
+const sizeOf = (file: string): number => (fs.existsSync(file) ? fs.statSync(file).size : 0)
+
+const logTailBytes = 16 * 1024
+
+/** Returns the last lines of a log, oldest first. */
+export function lastLogLines({ logFile }: Actor, count: number, fromByte = 0): string[] {
+  // slice(-0) would keep all lines
+  if (count === 0) return []
+  for (let bytes = logTailBytes; ; bytes *= 2) {
+    const start = Math.max(fromByte, sizeOf(logFile) - bytes)
+    const lines = bytesFrom(logFile, start).toString('utf8').split('\n').filter(Boolean)
+    // one more than wanted, because the first may be cut off
+    if (lines.length > count || start === fromByte) return lines.slice(-count)
+  }
+}
+
+/** Returns a function that gives the whole lines that a log has gained since the last call. */
+function logReader({ name, logFile }: Actor): () => LogLine[] {
+  let offset = sizeOf(logFile)
+  return () => {
+    const gained = bytesFrom(logFile, offset)
+    offset += gained.lastIndexOf('\n') + 1
+    const lines = gained.toString('utf8').split('\n').slice(0, -1)
+    return lines.map(text => ({ process: name, text }))
   }
 }
 
 type Fields = Readonly<Record<string, unknown>>
 
 /** Undefined of a line that is none of ours, such as a stack trace. */
-function fieldsOf(text: string): Fields | undefined {
+export function fieldsOf(text: string): Fields | undefined {
   try {
     const fields: unknown = JSON.parse(text)
     return typeof fields === 'object' && fields !== null ? (fields as Fields) : undefined
@@ -102,12 +107,12 @@ export async function readLogs(
   onLine: (line: LogLine) => void,
   follow?: AbortSignal,
 ): Promise<void> {
-  const readers = actors.map(actor => new LogReader(actor))
+  const readers = actors.map(logReader)
   const before = actors.flatMap(actor => lastLogLines(actor, count).map(text => ({ process: actor.name, text })))
   inOrder(before).forEach(onLine)
   if (!follow || follow.aborted) return
   // a change of one file is a reason to look at all of them: their lines come out together, in order
-  const read = (): void => inOrder(readers.flatMap(reader => reader.read())).forEach(onLine)
+  const read = (): void => inOrder(readers.flatMap(reader => reader())).forEach(onLine)
   const watchers = actors.map(actor => fs.watch(actor.folder, read))
   await new Promise<void>(resolve => follow.addEventListener('abort', () => resolve(), { once: true }))
   for (const watcher of watchers) watcher.close()

@@ -7,6 +7,7 @@ import { type RunInfo, readRunFile } from '../../cli/shared/run-file.ts'
 import { type ErrorCode, errorCodes, MupibError } from '../../proto/errors.ts'
 import { clockArguments } from './clock/clock.ts'
 import type { Actor } from './folders.ts'
+import { fieldsOf, lastLogLines } from './logs.ts'
 import { programFile, signalProcess } from './process-table.ts'
 
 export interface StartedProcess {
@@ -37,46 +38,15 @@ const ownedNetworks = new Set<string>()
 /** From now on, the network's processes that this one starts end with it, whatever ends it. */
 export const ownNetwork = (dir: string): void => void ownedNetworks.add(dir)
 
-const logTailBytes = 16 * 1024
-
-/** The last lines of a log, oldest first. */
-export function lastLogLines(actor: Actor, count: number, fromByte = 0): string[] {
-  // slice(-0) would keep all lines
-  if (count === 0) return []
-  let handle: number
-  try {
-    handle = fs.openSync(actor.logFile, 'r')
-  } catch {
-    return []
-  }
-  try {
-    const { size } = fs.fstatSync(handle)
-    for (let bytes = logTailBytes; ; bytes *= 2) {
-      const start = Math.max(fromByte, size - bytes)
-      const buffer = Buffer.alloc(Math.max(0, size - start))
-      fs.readSync(handle, buffer, 0, buffer.length, start)
-      const lines = buffer.toString('utf8').split('\n').filter(Boolean)
-      // one more than wanted, because the first may be cut off
-      if (lines.length > count || start === fromByte) return lines.slice(-count)
-    }
-  } finally {
-    fs.closeSync(handle)
-  }
-}
-
 // A program that refuses to start says why as {"error": {"code", "message", "hint"}} on its last line.
 export function errorInLog(
   lines: readonly string[],
 ): { code: ErrorCode; message: string; hint: string | undefined } | undefined {
   for (const line of lines.toReversed()) {
-    try {
-      const { error } = JSON.parse(line) as { error?: { code?: unknown; message?: unknown; hint?: unknown } }
-      const code = errorCodes.find(known => known === error?.code)
-      if (code)
-        return { code, message: String(error?.message), hint: typeof error?.hint === 'string' ? error.hint : undefined }
-    } catch {
-      // a line of another kind
-    }
+    const { error } = (fieldsOf(line) ?? {}) as { error?: { code?: unknown; message?: unknown; hint?: unknown } }
+    const code = errorCodes.find(known => known === error?.code)
+    if (code)
+      return { code, message: String(error?.message), hint: typeof error?.hint === 'string' ? error.hint : undefined }
   }
   return undefined
 }
