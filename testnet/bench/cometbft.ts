@@ -163,8 +163,14 @@ export async function measureCometbft(
     const rpc = new Rpc()
     const stop = new AbortController()
     try {
-      while (Number((await rpc.call<Status>(hostOf(0), 'status', {}))?.sync_info.latest_block_height ?? 0) < 2)
-        await pause(50, signal).then(() => signal.throwIfAborted())
+      while (Number((await rpc.call<Status>(hostOf(0), 'status', {}))?.sync_info.latest_block_height ?? 0) < 2) {
+        if (nodes.some(({ exitCode, signalCode }) => exitCode !== null || signalCode !== null))
+          throw new MupibError('refused', 'a node of CometBFT has ended before its first blocks', {
+            hint: `each needs ports 26656 and ${rpcPort} of its own address, from ${hostOf(0)} on`,
+          })
+        await pause(50, signal)
+        signal.throwIfAborted()
+      }
       const load = new PeerLoad(rpc, validators)
       const running = load.run(blocksInFlight, stop.signal)
       await pause(warmUp * 1_000, signal)

@@ -1,0 +1,16 @@
+// The benchmark against CometBFT, with a script in its place.
+import { writeFileSync } from 'node:fs'
+import * as path from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { inScratch } from '../shared/scratch.ts'
+import { measureCometbft } from './cometbft.ts'
+
+test('a node that does not start is not waited for', ({ signal }) =>
+  inScratch('cometbft', async folder => {
+    const script = '#!/bin/sh\n[ "$1" = testnet ] && mkdir -p "$6/node0/config" && touch "$6/node0/config/config.toml"'
+    writeFileSync(path.join(folder, 'cometbft'), script, { mode: 0o755 })
+    vi.stubEnv('PATH', `${folder}:${process.env.PATH}`)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const options = { validators: 1, seconds: 1, warmUp: 0, blocksInFlight: 1 }
+    await expect(measureCometbft(options, () => {}, signal)).rejects.toMatchObject({ code: 'refused' })
+  }))
