@@ -88,7 +88,7 @@ export async function readStore(actor: Actor, bug: (text: string) => void): Prom
 
 /** Who may sign: every certificate that genesis or a membership ever named, and since when it is revoked. */
 class Members {
-  readonly #byCertificate = new Map<string, { name: string; role: string; deadSince: number }>()
+  readonly #byCertificate = new Map<string, { name: string; role: string; admittedAt?: number; deadSince: number }>()
 
   constructor({ authority, members }: Genesis) {
     this.#byCertificate.set(authority.fingerprint, { name: 'authority', role: 'authority', deadSince: Infinity })
@@ -100,7 +100,8 @@ class Members {
   at(certificate: string, height: number): { signer: string; role: string } {
     const known = this.#byCertificate.get(certificate)
     if (!known) return { signer: certificate, role: 'none' }
-    return { signer: known.name, role: height >= known.deadSince ? 'none' : known.role }
+    const { name, role, admittedAt = 0, deadSince } = known
+    return { signer: name, role: admittedAt < height && height < deadSince ? role : 'none' }
   }
 
   /** What the authority decides takes effect at the next height. */
@@ -111,7 +112,7 @@ class Members {
     } else if (record.kind === 'membership') {
       const { name, role, action, certificate } = record
       if (action === 'admit')
-        this.#byCertificate.set(certificate.fingerprint, { name, role, deadSince: Number.POSITIVE_INFINITY })
+        this.#byCertificate.set(certificate.fingerprint, { name, role, admittedAt: height, deadSince: Infinity })
       else
         for (const known of this.#byCertificate.values())
           if (known.name === name) known.deadSince = Math.min(known.deadSince, height + 1)
