@@ -107,7 +107,10 @@ async function runAll(options: RunOptions, output: Output, signal: AbortSignal) 
   const seeds = seedsFrom(options.seed, options.seeds ?? 1)
   const trials = experiments.flatMap(one => seeds.map(seed => trialOf(one, options.set, engine, seed)))
   const report = await inFolder(options.out, `all-${engine}`, async folder => {
-    const results = await runMany(trials, { folder, endsAtFailure: false }, output, signal)
+    const foldersOf = (name: string): string[] =>
+      seeds.map(seed => path.join(folder, workFolders.kept, name, String(seed)))
+    const keepIn = options.keep && experiments.flatMap(({ manifest }) => foldersOf(manifest.name))
+    const results = await runMany(trials, { folder, endsAtFailure: false, keepIn }, output, signal)
     const report = allReport(experiments, trials, results)
     writeAtomic(path.join(folder, 'all.json'), `${toJson(report, 2)}\n`)
     output.progress(`the results are in ${folder}`)
