@@ -75,17 +75,20 @@ export async function benchConsole(
     for (const isWatched of turns) {
       progress(`submitting for ${turnSeconds} s ${isWatched ? 'with' : 'without'} the console`)
       const open = isWatched ? await watchNetwork(bench.network.files.dir, signal) : undefined
-      await load.pass(settleSeconds, signal)
-      const consoleCpu = (): number => (open && cpuSeconds(open.pid)) ?? 0
-      const [decided, before, end] = [load.decided, consoleCpu(), bench.measure()]
-      await load.pass(turnSeconds, signal)
-      const { seconds: passed, cpu } = end()
-      const sum = sums.get(isWatched)!
-      sum.seconds += passed
-      sum.tokens += (load.decided - decided) * tokensPerBlock
-      sum.cpu += [...cpu.values()].reduce((all, one) => all + one, 0)
-      sum.ofConsole += consoleCpu() - before
-      await open?.close()
+      try {
+        await load.pass(settleSeconds, signal)
+        const consoleCpu = (): number => (open && cpuSeconds(open.pid)) ?? 0
+        const [decided, before, end] = [load.decided, consoleCpu(), bench.measure()]
+        await load.pass(turnSeconds, signal)
+        const { seconds: passed, cpu } = end()
+        const sum = sums.get(isWatched)!
+        sum.seconds += passed
+        sum.tokens += (load.decided - decided) * tokensPerBlock
+        sum.cpu += [...cpu.values()].reduce((all, one) => all + one, 0)
+        sum.ofConsole += consoleCpu() - before
+      } finally {
+        await open?.close()
+      }
     }
     await load.stop(signal)
     const [without, watched] = [sums.get(false)!, sums.get(true)!]
