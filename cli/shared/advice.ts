@@ -1,7 +1,7 @@
 // Completes the commands that hints and results advise, so that they can be pasted. Their authors, some of them in other
 // processes, do not know how the reader has chosen a folder and a wallet.
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 
 /** What was typed: the first word after `mupib`, and those two options if they were given. */
 export interface Typed {
@@ -20,14 +20,19 @@ const advised =
 
 const partyOf = (group: string): string => (group === 'channel' ? 'user' : group)
 
-const isNetwork = (dir: string): boolean => existsSync(join(dir, 'genesis.json')) && !existsSync(join(dir, 'key.json'))
+/** Returns whether a folder is a network's, and has no second such party: commands would take the first. */
+function leadsTo(dir: string, party: string): boolean {
+  const has = (name: string): boolean => existsSync(join(dir, name))
+  return has('genesis.json') && !has('key.json') && !has(`${party}-2`)
+}
 
 /** Adds --user and --dir where they are right. A party's own folder is of no use to the commands of another. */
 export function completeAdvice(text: string, { group, dir, user }: Typed): string {
   return text.replace(advised, (command: string, advisedGroup: string, rest: string) => {
     const party = partyOf(advisedGroup)
     const needsUser = user && party === 'user' && !command.endsWith(' create') && !rest.includes(' --user')
-    const needsDir = dir && !rest.includes(' --dir') && (party === partyOf(group) || isNetwork(dir))
-    return command + (needsUser ? ` --user ${quoted(user)}` : '') + (needsDir ? ` --dir ${quoted(dir)}` : '')
+    const needsDir = dir && !rest.includes(' --dir') && (party === partyOf(group) || leadsTo(dir, party))
+    // in full, because the hints of a service are read in other working directories
+    return command + (needsUser ? ` --user ${quoted(user)}` : '') + (needsDir ? ` --dir ${quoted(resolve(dir))}` : '')
   })
 }

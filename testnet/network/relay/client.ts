@@ -24,7 +24,7 @@ export class RelayClient {
   static of({ relay, dir }: NetworkFiles, limits?: CallLimits): RelayClient {
     if (!relay)
       throw new MupibError('usage', `the network in ${dir} has no relay: its validators reach each other directly`, {
-        hint: 'networks that "mupib testnet up" makes have one, unless it was told --no-relay: use another --dir for a new one',
+        hint: '"mupib testnet up --dir NEW" makes a network with one, unless it is told --no-relay',
       })
     const run = readRunFile(relay.runFile)
     if (!run)
