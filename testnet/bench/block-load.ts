@@ -45,6 +45,7 @@ export class BlockLoad {
   readonly ended: Promise<unknown>
   readonly #latenciesMs: number[] = []
   #isStopped = false
+  #isUsedUp = false
 
   /** Takes blocks from the iterator as needed, so the next load can continue with the rest. */
   constructor(client: LedgerClient, blocks: Iterator<Uint8Array>, options: BlockLoadOptions) {
@@ -52,6 +53,7 @@ export class BlockLoad {
     const lane = async (): Promise<void> => {
       while (!this.#isStopped) {
         const { value: bytes } = blocks.next()
+        this.#isUsedUp = !bytes
         if (!bytes) return
         const record = decodeRecord(bytes)
         const submittedAt = performance.now()
@@ -78,13 +80,17 @@ export class BlockLoad {
     await atMost(seconds * 1_000, unlessAborted(signal, this.ended))
   }
 
-  /** Waits as `pass` does; returns the milliseconds that each block decided meanwhile took. Throws `usage` if there is none. */
+  /** Waits as `pass` does; returns the milliseconds that each block decided meanwhile took. Throws `timeout` or `usage` if there is none. */
   async latencies(seconds: number, signal: AbortSignal): Promise<number[]> {
     const before = this.decided
     await this.pass(seconds, signal)
     if (this.decided > before) return this.#latenciesMs.slice(before)
+    if (!this.#isUsedUp)
+      throw new MupibError('timeout', `the validators decided nothing for ${seconds} s`, {
+        hint: 'measure for more --seconds',
+      })
     throw new MupibError('usage', 'nothing was decided after the warm-up', {
-      hint: 'measure for more --seconds, or shorten --warm-up if it uses up the prepared blocks',
+      hint: 'it has used up the prepared blocks: shorten --warm-up, or measure for more --seconds',
     })
   }
 

@@ -63,10 +63,11 @@ test('blocks whose tokens do not fit into one publication go to more users', () 
   expect(users * blocks).toBeGreaterThanOrEqual(8 * 600)
 })
 
-test('an interrupt ends the wait for blocks that are never decided', async () => {
+test('blocks that are never decided yield no figure, and an interrupt ends the wait for them', async () => {
   const { blocks } = prepareUser(orderOf(1))
   const stalled = { submit: () => new Promise(() => {}) } as unknown as LedgerClient
   const load = new BlockLoad(stalled, blocks.values(), { inFlight: 1 })
+  await expect(load.rate(0, new AbortController().signal)).rejects.toMatchObject({ code: 'timeout' })
   const stopped = new MupibError('stopped', 'enough')
   await expect(load.stop(AbortSignal.abort(stopped))).rejects.toBe(stopped)
 })
