@@ -1,4 +1,4 @@
-import { existsSync, statfsSync } from 'node:fs'
+import { existsSync, readFileSync, statfsSync } from 'node:fs'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
@@ -18,7 +18,9 @@ class SimulationsFirst extends BaseSequencer {
 
 // Tests create, sync and remove thousands of stores. None needs a real disk: power losses are simulated.
 const memory = '/dev/shm'
-const room = existsSync(memory) ? statfsSync(memory) : undefined
+const mounts = existsSync('/proc/mounts') ? readFileSync('/proc/mounts', 'utf8') : ''
+// one test runs a script from there
+const room = / \/dev\/shm tmpfs rw(?!\S*noexec)/.test(mounts) && statfsSync(memory)
 if (room && room.bavail * room.bsize > 2 ** 32) process.env.TMPDIR ??= memory
 
 export default defineConfig({
