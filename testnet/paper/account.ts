@@ -157,6 +157,6 @@ function verdictOn({ tokens, invalid }: AccountPurchase, index: number, isReleas
     payload: zeroDigest,
     signature: new Uint8Array(64),
     pending: isReleased,
-    tokens: Array.from({ length: tokens }, (_, at) => (at < invalid ? duplicate : good)),
+    tokens: Array<TokenVerdict>(tokens).fill(good).fill(duplicate, 0, invalid),
   }
 }
