@@ -8,6 +8,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { statementToText } from '../shared/authorization.ts'
+import * as connecting from '../shared/connect-member.ts'
 import * as decidedRecords from '../shared/decided-records.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, type Bought, said, type TestUser } from '../testing/auditor.ts'
@@ -59,6 +60,24 @@ function skipTime(ms: number): void {
   const { now } = Date
   vi.spyOn(Date, 'now').mockImplementation(() => now() + ms)
 }
+
+it('a block is submitted only once it is on disk', async () => {
+  await first.close()
+  const connect = vi.spyOn(connecting, 'connectMember')
+  first = await world.auditorAt(first.home, kept(store))
+  world.onClose(() => first.close())
+  await world.buy(first, user, user.tokens.slice(0, 1))
+  const disk = withResolvers()
+  const write = store.write.bind(store)
+  const writing = vi.spyOn(store, 'write').mockImplementation((...batch) => disk.promise.then(() => write(...batch)))
+  const submit = vi.spyOn(await connect.mock.results[0]!.value, 'submit')
+  const flushed = first.queues.flush()
+  await until(() => first.queues.state(user.key)!.block && writing.mock.calls.length > 0)
+  const early = submit.mock.calls.length
+  disk.resolve()
+  await flushed
+  expect([early, submit.mock.calls.length]).toEqual([0, 1])
+})
 
 it('a queue counts against its bank after a restart, and is sent if the limit has been lowered', async () => {
   world.onClose(() => first.close())
