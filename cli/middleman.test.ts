@@ -90,7 +90,8 @@ it.each<[string, Forge]>([
   [
     'too many pieces',
     response => {
-      for (let piece = 0; piece < 1_000; piece++) response.write('x')
+      // not chunks: the parser of Node 26 joins those, which makes them harmless
+      for (let piece = 0; piece < 1_000; piece++) response.writeProcessing()
       response.end()
     },
   ],
