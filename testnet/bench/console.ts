@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline'
 import { rounded } from '../../cli/shared/statistics.ts'
 import type { Progress } from '../network/network.ts'
 import { cpuSeconds, programFile } from '../network/process-table.ts'
+import { sum } from '../shared/lists.ts'
 import { pause } from '../shared/waiting.ts'
 import { onBenchNetwork } from './bench-network.ts'
 import { BlockLoad } from './block-load.ts'
@@ -81,11 +82,11 @@ export async function benchConsole(
         const [decided, before, end] = [load.decided, consoleCpu(), bench.measure()]
         await load.pass(turnSeconds, signal)
         const { seconds: passed, cpu } = end()
-        const sum = sums.get(isWatched)!
-        sum.seconds += passed
-        sum.tokens += (load.decided - decided) * tokensPerBlock
-        sum.cpu += [...cpu.values()].reduce((all, one) => all + one, 0)
-        sum.ofConsole += consoleCpu() - before
+        const total = sums.get(isWatched)!
+        total.seconds += passed
+        total.tokens += (load.decided - decided) * tokensPerBlock
+        total.cpu += sum(cpu.values())
+        total.ofConsole += consoleCpu() - before
       } finally {
         await open?.close()
       }

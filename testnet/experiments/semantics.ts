@@ -4,6 +4,7 @@ import { channelLimits } from '../../cli/channel/limits.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { limits } from '../../proto/limits.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
+import { sum } from '../shared/lists.ts'
 import type { Flaw } from './explain.ts'
 import { type Fault, floodsBy, type Manifest, newcomersOf } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
@@ -230,7 +231,7 @@ function adversariesOf({ network, expect }: Manifest): Flaw[] {
 
 function cheatsOf({ network, load }: Manifest): Flaw[] {
   const path = ['load', 'cheats']
-  const total = Object.values(load.cheats).reduce((sum, share) => sum + share, 0)
+  const total = sum(Object.values(load.cheats))
   const flaws: Flaw[] = []
   // shares such as 0.1 have no exact double
   if (total > 1 + 1e-9)

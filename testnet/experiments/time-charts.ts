@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { percentile } from '../../cli/shared/statistics.ts'
 import { type ChartMark, type ChartPoint, drawChart } from '../shared/chart.ts'
+import { sum } from '../shared/lists.ts'
 import type { Manifest } from './manifest.ts'
 import type { RunResult, RunsReport } from './measures.ts'
 import { givesFault } from './support.ts'
@@ -20,7 +21,7 @@ function perSecond(counts: readonly number[], everyMs: number): number[] {
   const length = Math.max(1, Math.round(windowMs / everyMs))
   return counts.map((_, at) => {
     const last = counts.slice(Math.max(0, at + 1 - length), at + 1)
-    return (last.reduce((sum, count) => sum + count, 0) * 1_000) / (last.length * everyMs)
+    return (sum(last) * 1_000) / (last.length * everyMs)
   })
 }
 

@@ -1,5 +1,7 @@
 // Makes purchase traces from a seed, after the purchase model of the first paper's section 7: in every slot of time each user buys
 // with a fixed probability. Some users misuse some of their tokens.
+
+import { sum } from '../../shared/lists.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import type { Behaviour, Purchase } from './trace.ts'
 
@@ -86,7 +88,7 @@ function behaviourOf(user: number, vendor: number, model: TraceModel, random: Se
 
 // Buying follows the day: little at night, most around noon and in the evening; the mean is 1.
 const hourWeights = [1, 1, 1, 1, 1, 2, 4, 7, 9, 9, 9, 11, 14, 12, 9, 8, 9, 11, 14, 15, 13, 9, 5, 2]
-const weightMean = hourWeights.reduce((sum, weight) => sum + weight, 0) / hourWeights.length
+const weightMean = sum(hourWeights) / hourWeights.length
 
 /** A trace in order of time. The same model gives the same purchases on every machine. */
 export function generateTrace(model: TraceModel): Purchase[] {
