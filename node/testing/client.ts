@@ -340,7 +340,7 @@ class ScriptedValidator implements TestValidator {
 export interface Founding {
   /**
    * One by default. They share a ledger, so more of them only repeat its answers unless a test scripts them apart, and
-   * their handshakes would take most of a short test's time.
+   * their handshakes would take a quarter of a test's time.
    */
   readonly validators?: number
   readonly moreAuditors?: readonly string[]
