@@ -10,9 +10,11 @@ import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { statementToText } from '../shared/authorization.ts'
 import * as connecting from '../shared/connect-member.ts'
 import * as decidedRecords from '../shared/decided-records.ts'
+import * as timers from '../shared/timers.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, type Bought, said, type TestUser } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
+import { altered } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
 import { MoneyStore } from './money-store.ts'
@@ -99,13 +101,38 @@ it('a refused block is not sent again and again because its bank is near the lim
   await until(() => first.queues.state(user.key)!.refusal)
 })
 
+function buyDueIn(buyer: TestUser, ms: number): Promise<Bought> {
+  const token = buyer.tokens[0]!
+  return world.buy(first, buyer, [{ ...token, group: { ...token.group, payBy: Date.now() + ms } }])
+}
+
+it('a refused block is not sent again because its tokens are due', async () => {
+  world.onClose(() => first.close())
+  const other = await world.user(1)
+  refuseBlocks()
+  for (const buyer of [user, other]) await buyDueIn(buyer, 60_000)
+  await first.queues.flush(user.key)
+  const closed = vi.spyOn(first.context.store, 'putBlock')
+  skipTime(60_000)
+  await until(() => closed.mock.calls.length > 0)
+  expect(closed.mock.calls.map(([name]) => name)).toEqual([other.key])
+})
+
+it('a queue that is due sets no timer while it waits for the block before it', async () => {
+  world.onClose(() => first.close())
+  world.net.ledger.isHolding = true
+  await world.buy(first, user, user.tokens.slice(1, 2))
+  void first.queues.flush()
+  const planned = vi.spyOn(timers, 'timerMsUntil')
+  const { payment } = await buyDueIn(user, 60_000)
+  expect(first.queues.state(user.key)).toMatchObject({ queuedTokens: 1 })
+  // once that time has passed, each such timer would set the next at once
+  expect(planned).not.toHaveBeenCalledWith(payment.tokens[0]!.group.payBy)
+})
+
 it('each queue is sent when it is due, however busy the auditor is', async () => {
   world.onClose(() => first.close())
   const other = await world.user(1)
-  const buyDueIn = (buyer: TestUser, ms: number) => {
-    const token = buyer.tokens[0]!
-    return world.buy(first, buyer, [{ ...token, group: { ...token.group, payBy: Date.now() + ms } }])
-  }
   await buyDueIn(user, 60_000)
   await buyDueIn(other, 120_000)
   skipTime(60_000)
@@ -194,6 +221,16 @@ it('a flush goes on after a lost block has taken the number of its own', async (
   expect(queues.state(user.key)).toMatchObject({ last: { number: 2 }, queuedTokens: 0 })
 })
 
+it('so does a flush that nobody waits for', async () => {
+  await closeBlock()
+  const auditor = await recoverWith(createMemoryDatabase())
+  vi.spyOn(auditor.banks, 'isStrained').mockReturnValueOnce(true)
+  await world.buy(auditor, user, user.tokens.slice(6, 7))
+  await until(() => world.net.ledger.waitingRecords === 2)
+  world.net.ledger.release()
+  await until(() => auditor.blockAnswer(user.key, 2))
+})
+
 it('a flush waits for a lost block that is being taken up', async () => {
   await closeBlock()
   const auditor = await recoverWith(createMemoryDatabase())
@@ -208,6 +245,28 @@ it('a flush waits for a lost block that is being taken up', async () => {
   world.net.ledger.release()
   expect(await (await isSetAside).flushed).toBe(1)
   expect(auditor.queues.state(user.key)).toMatchObject({ last: { number: 2 }, queuedTokens: 0 })
+})
+
+it('a sale that comes back just before its lost block leaves the queue, however slow the disk is', async () => {
+  const { payment } = await world.buy(first, user, user.tokens.slice(6, 11))
+  await first.outbox.settled()
+  await closeBlock()
+  const empty = createMemoryDatabase()
+  const { context, intake, queues } = await recoverWith(empty)
+  const lostBlocks = context.store.lostBlocks.bind(context.store)
+  const write = empty.write.bind(empty)
+  vi.spyOn(context.store, 'lostBlocks').mockImplementationOnce(async () => {
+    const disk = withResolvers()
+    vi.spyOn(empty, 'write').mockImplementation((...batch) => disk.promise.then(() => write(...batch)))
+    void intake.present(world.presented(user, payment), world.vendor.certificate)
+    await until(() => queues.state(user.key)?.queuedTokens === 5)
+    const waits = [vi.spyOn(context, 'write'), vi.spyOn(context, 'written')]
+    void until(() => waits.some(({ mock }) => mock.calls.length > 0)).then(() => disk.resolve())
+    return lostBlocks()
+  })
+  world.net.ledger.release()
+  await until(() => queues.state(user.key)?.last.number === 1)
+  expect(queues.state(user.key)).toMatchObject({ queuedTokens: 0, block: undefined })
 })
 
 /** Makes a copy that holds a payment. Then the payment is approved, and its deadline passes. */
@@ -241,6 +300,25 @@ it('an unchecked copy does not contradict the approval of a payment that it hold
   expect(settlements.find(({ payload }) => payload === held.digest)).toMatchObject({ worth: '5', state: 'paid' })
   // its user may have spent the tokens again
   expect(redemptions.map(({ amount }) => amount)).toEqual(['6'])
+})
+
+it('an unchecked store gives the true answer where no lost store can have given another', async () => {
+  world.onClose(() => first.close())
+  const { ledger } = world.net
+  const cheat = await world.user(6)
+  await closeBlock()
+  const inTime = await world.buy(first, user, user.tokens.slice(6, 7))
+  const invalid = await world.buy(first, cheat, cheat.tokens.map(altered))
+  await first.close()
+  world.address('bank', 'http://127.0.0.1:9')
+  first = await world.auditorAt(first.home, kept(store))
+  await until(() => Date.now() > first.context.uncheckedUpTo)
+  const newer = await world.buy(first, user, user.tokens.slice(7, 8), { details: { deadline: Date.now() + 20_000 } })
+  expect([inTime, invalid, newer].map(({ said }) => said)).toEqual(['pending', 'pending', 'pending'])
+  skipTime(20_001)
+  ledger.release()
+  const answers = await Promise.all([inTime, invalid, newer].map(({ digest }) => lastAnswer(first, digest)))
+  expect(answers).toEqual(['approved', 'declined invalid_tokens', 'declined deadline_passed'])
 })
 
 it('such a copy stops once its bank shows the transfer, and a recovery books that', async () => {
