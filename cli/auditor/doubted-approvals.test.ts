@@ -48,11 +48,11 @@ async function restart(database = store): Promise<void> {
 }
 
 /** Presents the payment with an answer, by default under the revoked key. */
-function show(answer: AnswerName = 'approved', { key, fingerprint } = former, time = 1) {
+function show(answer: AnswerName = 'approved', { key, fingerprint } = former, time = 1, vendor = world.vendor) {
   const heading = { network: former.network, signer: fingerprint, payload: world.digest(payment), time }
   const signed = signStatement({ kind: 'authorization', ...heading, answer, reason: '', block: 0 }, key)
   const shown = { authorization: statementToJson(signed) }
-  return auditor.intake.present({ ...world.presented(user, payment), shown }, world.vendor.certificate)
+  return auditor.intake.present({ ...world.presented(user, payment, vendor), shown }, vendor.certificate)
 }
 
 const received = (): bigint => world.bank.account(toHex(world.vendor.key.publicKey)).balance
@@ -94,6 +94,14 @@ it('asks its bank before it pays, and books the share that was paid already', as
   await expect(rule('pay')).rejects.toMatchObject({ code: 'timeout' })
   expect(await rule('pay')).toBe('paid_already')
   expect([said(await show()), received(), await brokenChecks()]).toEqual(['approved', 4n, []])
+  expect((await auditBooks(auditor)).settlements).toMatchObject([{ transfer: '4', state: 'paid' }])
+})
+
+it('books that share as well if it went to a former key of the vendor', async () => {
+  await recover()
+  await payUnseen(4n)
+  await show('approved', former, 1, await world.vendorWithNextKey())
+  expect([await rule('pay'), await brokenChecks()]).toEqual(['paid_already', []])
   expect((await auditBooks(auditor)).settlements).toMatchObject([{ transfer: '4', state: 'paid' }])
 })
 

@@ -56,10 +56,11 @@ export class DoubtedApprovals {
   }
 
   /** `worth` is the payment's, in minor units. */
-  note(payload: Digest, { name, facts }: Certificate, worth: bigint): Change {
+  note(payload: Digest, { name, facts, replacedKeys }: Certificate, worth: bigint): Change {
     this.#context.log({ kind: 'approval_doubted', payload, vendor: name })
     this.#awaiting.add(payload)
-    return this.#put({ payload, vendor: toHex(facts.publicKey), vendorName: name, worth, isCancelled: false })
+    const vendor = toHex(facts.publicKey)
+    return this.#put({ payload, vendor, vendorName: name, replacedKeys, worth, isCancelled: false })
   }
 
   /** Ends the wait for a ruling. Returns false if there was none. */

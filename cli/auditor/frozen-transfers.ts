@@ -77,7 +77,7 @@ export class FrozenTransfers {
     return ruled
   }
 
-  /** Books what a bank has paid in place of an open transfer, if only their rounding differs. Returns whether it does. */
+  /** Books what a bank has paid in place of an open transfer, if both give the vendor its share. Returns whether it does. */
   async bookInstead(open: Settlement, paid: Paid): Promise<boolean> {
     if (this.#rebooked.has(open.transfer!)) return false
     // the payment's worth and user are not known until its vendor has presented it
@@ -159,9 +159,10 @@ export class FrozenTransfers {
 }
 
 /** Returns whether a transfer gives a vendor its share of a payment, rounded up or down. Any other may be a thief's. */
-function isShare({ statement }: Paid, sale: Pick<Settlement, 'vendor' | 'worth'>, withholdingBp: number): boolean {
+function isShare({ statement }: Paid, sale: Settlement | DoubtedApproval, withholdingBp: number): boolean {
   const excess = statement.amount * 10_000n - exactShareOf(sale.worth, withholdingBp)
-  return toHex(statement.payee) === sale.vendor && statement.amount > 0n && -10_000n < excess && excess < 10_000n
+  const isVendors = [sale.vendor, ...(sale.replacedKeys ?? [])].includes(toHex(statement.payee))
+  return isVendors && statement.amount > 0n && -10_000n < excess && excess < 10_000n
 }
 
 const notFrozen = (payment: Digest): MupibError =>

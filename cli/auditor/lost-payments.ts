@@ -191,7 +191,7 @@ export class LostPayments {
     this.#context.salesWindow.noteSale()
     doubted.takeOut(digest)
     const user = toHex(payment.holder)
-    const payee = toHex(vendor.facts.publicKey)
+    const payee = { vendor: toHex(vendor.facts.publicKey), vendorName: vendor.name, replacedKeys: vendor.replacedKeys }
     const ordered = ownStatement(home, 'transfer', shown?.transfer, digest)
     const transfer = ordered && certifiedKeys(vendor).includes(toHex(ordered.statement.payee)) ? ordered : undefined
     const isKnown = known?.statement.answer === 'approved'
@@ -199,7 +199,7 @@ export class LostPayments {
     const changes = (): Change[] => [
       keep,
       authorizations.keep(approval),
-      settling.restore({ payload: digest, vendor: payee, vendorName: vendor.name, worth, transfer, shownUnder }),
+      settling.restore({ payload: digest, ...payee, worth, transfer, shownUnder }),
     ]
     if (!isOpen) {
       const stale = { operations: [money.putStaleBooks(user, approval.statement.block, true)] }

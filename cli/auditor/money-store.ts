@@ -25,6 +25,8 @@ export interface Settlement {
   readonly vendor: string
   /** Empty as well where only the bank knows it. */
   readonly vendorName: string
+  /** The vendor's earlier keys in hex, for a payment of a lost store: that may have paid one of them. */
+  readonly replacedKeys?: readonly string[] | undefined
   readonly worth: bigint
   /** ρ in basis points when it was settled. */
   readonly withholdingBp: number
@@ -39,7 +41,8 @@ export interface Settlement {
 }
 
 /** A payment that is settled only if the operator says so (doubted-approvals.ts). */
-export interface DoubtedApproval extends Pick<Settlement, 'payload' | 'vendor' | 'vendorName' | 'worth'> {
+export interface DoubtedApproval
+  extends Pick<Settlement, 'payload' | 'vendor' | 'vendorName' | 'replacedKeys' | 'worth'> {
   readonly isCancelled: boolean
 }
 

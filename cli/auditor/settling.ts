@@ -48,6 +48,7 @@ interface RestoredPayment {
   /** Public key in hex. */
   readonly vendor?: string
   readonly vendorName?: string
+  readonly replacedKeys?: Settlement['replacedKeys']
   readonly worth: bigint
   readonly transfer?: SignedStatement<Transfer> | undefined
   /** True if the bank has carried out the transfer. */
@@ -103,7 +104,7 @@ export class Settling {
     const due = amount * 10_000n
     const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
     const shownUnder = before?.transfer ? undefined : (restored.shownUnder ?? before?.shownUnder)
-    const settlement = { ...about, transfer, shownUnder }
+    const settlement = { ...about, transfer, shownUnder, replacedKeys: restored.replacedKeys }
     const { operations, done } = this.#putLate(
       settlement,
       isNew ? this.#totalsWith(payee, amount) : undefined,

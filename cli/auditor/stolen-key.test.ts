@@ -177,10 +177,11 @@ async function paidAfterRecovery(worth: number, amount: bigint, isToOther = fals
   await auditor.flush()
   await transferAsThief(world, { ...former, certificate }, world.digest(payment), amount, payee.key.publicKey)
   const paid = (await world.bank.transfersOf(certificate, {}))[0]!
-  const presented = withApproval(world, auditor, user, payment)
-  const shown = { ...presented.shown, transfer: statementToJson(paid) }
-  const comeBack = () =>
-    auditor.intake.present({ ...presented, shown }, world.vendor.certificate).then(() => auditor.flush())
+  const shown = { ...withApproval(world, auditor, user, payment).shown, transfer: statementToJson(paid) }
+  const comeBack = async (vendor = world.vendor) => {
+    await auditor.intake.present({ ...world.presented(user, payment, vendor), shown }, vendor.certificate)
+    return auditor.flush()
+  }
   return { world, auditor, paid, comeBack }
 }
 
@@ -194,6 +195,13 @@ it.for([
   expect(await comeBack()).toMatchObject({ undone: 0 })
   expect(await booksJson(auditor)).toMatchObject({ decided: { paid }, vendors: [{ paid }] })
   expect((await differences(auditor)).length > 0).toBe(paid !== amount)
+})
+
+it('books the share that its bank has paid to a former key of the vendor', async () => {
+  const { world, auditor, comeBack } = await paidAfterRecovery(2, 2n)
+  expect(await comeBack(await world.vendorWithNextKey())).toMatchObject({ undone: 0 })
+  expect(await differences(auditor)).toEqual([])
+  expect(await booksJson(auditor)).toMatchObject({ decided: { paid: 2n }, vendors: [{ paid: 2n }] })
 })
 
 it.for(['forges', 'withholds'])('pays other transfers while its bank %s the one that it has paid', async lie => {

@@ -121,6 +121,14 @@ export class AuditorWorld extends BankWorld {
     return identify(this.net, role, name)
   }
 
+  /** Returns the vendor under a key that replaces its first, and that the bank knows. */
+  async vendorWithNextKey(): Promise<Identity> {
+    const { certificate, key } = this.vendor
+    const next = await identify(this.net, 'vendor', certificate.name, keyOf('next vendor key'), [toHex(key.publicKey)])
+    await this.bank.openAccount(next.certificate)
+    return next
+  }
+
   pay({ identity }: TestUser, tokens: readonly LooseToken[], parts: PaymentParts = {}): PresentedPayment {
     const vendor = parts.vendor ?? this.vendor
     const details = { vendor: vendor.certificate.name, ...parts.details }
