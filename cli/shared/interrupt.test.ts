@@ -101,3 +101,16 @@ it('names a deposit that the bank may still book when the wait for it is over', 
     /timeout.*--reference [0-9a-f-]{36}/,
   )
 })
+
+it('ends with the code of its outcome although nobody reads its output', async () => {
+  const world = await PartyWorld.start()
+  onTestFinished(() => world.close())
+  const wallet = await world.wallet('alice', 1)
+  vi.spyOn(world.bank, 'issueFinal').mockRejectedValue(new MupibError('timeout', 'not now'))
+  await expect(wallet.withdraw(1)).rejects.toThrow()
+  await wallet.close()
+  const child = spawn(process.execPath, [program, 'user', 'recover', '--user', 'alice', '--dir', world.net.dir])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  child.stdout.destroy()
+  expect(await once(child, 'exit')).toEqual([1, null])
+})

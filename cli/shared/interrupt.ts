@@ -28,7 +28,7 @@ const unprinted = (cause: Error): MupibError =>
 
 /**
  * Keeps lost output (`| head`, a closed terminal) from killing the process in the middle of its work. Interruptible
- * work gets it like Ctrl-C and cleans up; a command without any ends at once.
+ * work gets it like Ctrl-C and cleans up; other work runs to its end, so that the exit code is its own.
  */
 export function outliveOutput(): void {
   const isLost = (error: NodeJS.ErrnoException): boolean => error.code === 'EPIPE' || error.code === 'EIO'
@@ -36,8 +36,9 @@ export function outliveOutput(): void {
   if (fstatSync(1).isFile()) process.stdout._write = writeWhole
   process.stdout.on('error', error => {
     if (!isLost(error)) throw unprinted(error)
+    const events: NodeJS.EventEmitter = process
     // not SIGPIPE, because a listener for it would also hear about every socket closed at the other end
-    if (!(process as NodeJS.EventEmitter).emit(outputLost, 'the end of its output')) process.exit(0)
+    events.emit(outputLost, 'the end of its output')
   })
   process.stderr.on('error', error => {
     if (!isLost(error)) throw error
