@@ -154,7 +154,22 @@ export class Counterparties {
     const { name } = this.#checks.check(heard.certificate, ['vendor'], Date.now())
     if (named !== undefined && named !== name)
       throw new MupibError('bad_signature', `${url} is the vendor ${name}, not ${named}`)
+    if (address !== undefined) await this.#checkListed(name, address)
     return heard.vendor
+  }
+
+  /** Throws `unreachable` before any tokens are pledged, if a payment would go to an address that the vendor has left. */
+  async #checkListed(name: string, address: string): Promise<void> {
+    const listed = this.#listed(name)
+    if (!listed || listed.base === address) return
+    this.forgetOffer(listed.base)
+    await this.offer(name).catch(cause => {
+      if (!['unreachable', 'timeout'].includes(cause.code)) throw cause
+      throw new MupibError('unreachable', `payments for ${name} go to ${listed.base}, where it does not answer`, {
+        hint: `correct or remove its address in ${this.#home.servicesFile}`,
+        cause,
+      })
+    })
   }
 
   /** Has the next purchase ask for the offer at this address again. */

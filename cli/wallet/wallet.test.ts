@@ -609,6 +609,19 @@ describe('a payment that nobody answers', () => {
     expect((await wallet.pay(newspaper(`kiosk@${address}`))).entry.state).toBe('delivered')
   })
 
+  it('is not made if services.json would send it to an older address than the one given', async () => {
+    const { world } = await setUp()
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(2)
+    await world.till('kiosk')
+    const address = world.urlOf('kiosk')
+    world.address('kiosk', 'http://127.0.0.1:1')
+    await expect(wallet.pay(newspaper(`kiosk@${address}`))).rejects.toThrow('go to http://127.0.0.1:1')
+    expect(counts(wallet)).toEqual([2, 0, 0])
+    world.address('kiosk', address.replace('127.0.0.1', 'localhost'))
+    expect((await wallet.pay(newspaper(`kiosk@${address}`))).entry.state).toBe('delivered')
+  })
+
   it('is not settled by statements that vendor and auditor did not sign, or that are about another payment', async () => {
     const { world, auditor } = await setUp()
     const wallet = await world.wallet('alice', 10)
