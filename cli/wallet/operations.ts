@@ -142,14 +142,20 @@ function passphraseOf(file: string | undefined): string | undefined {
   return text
 }
 
-/** Writes a backup that only its owner can read. Throws `bad_input` if the file exists. */
+/** Writes a backup that only its owner can read. Throws `bad_input` if the file exists, or the passphrase is not text. */
 export async function backUp(
   wallet: Wallet,
   file: string,
   passphraseFile: string | undefined,
 ): Promise<Record<string, unknown>> {
   if (statOf(file)) throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another file' })
-  writeAtomic(file, await backupText(wallet, passphraseOf(passphraseFile)), 0o600)
+  const passphrase = passphraseOf(passphraseFile)
+  // all bytes that are not UTF-8 become this one character, which would leave little of a random key
+  if (passphrase?.includes('\uFFFD'))
+    throw new MupibError('bad_input', `${passphraseFile} is not text in UTF-8`, {
+      hint: 'for a random passphrase: openssl rand -base64 24',
+    })
+  writeAtomic(file, await backupText(wallet, passphrase), 0o600)
   const { tokens, openEntries } = wallet.book
   return { file, tokens: tokens.size, open: openEntries.length, encrypted: passphraseFile !== undefined }
 }

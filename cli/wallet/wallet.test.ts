@@ -969,6 +969,8 @@ describe('a restored wallet', () => {
     await wallet.withdraw(6)
     const file = path.join(world.net.dir, 'alice.json')
     const secret = path.join(world.net.dir, 'secret.txt')
+    fs.writeFileSync(secret, Uint8Array.of(0xff, 0xfe))
+    await expect(backUp(wallet, file, secret)).rejects.toThrow('not text')
     fs.writeFileSync(secret, 'correct horse\n')
     expect(await backUp(wallet, file, secret)).toMatchObject({ tokens: 6, open: 0, encrypted: true })
     expect(fs.statSync(file).mode & 0o777).toBe(0o600)
