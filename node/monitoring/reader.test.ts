@@ -1,12 +1,13 @@
 // Pages that anybody may ask for, in states in which they once failed.
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, vi } from 'vitest'
 import { type ChannelOpen, unnumbered } from '../../proto/records.ts'
 import { createTestChannel } from '../../proto/testing/channel.ts'
+import { ChainStore } from '../replica/chain-store.ts'
 import { keyOf, TestNetwork } from '../testing/network.ts'
 import { Hand } from '../testing/records.ts'
 
 let net: TestNetwork
-afterEach(() => net.close())
+afterEach(() => net.close().finally(() => vi.restoreAllMocks()))
 
 it('a validator without a block has no proof of genesis, and does not take that for damage', async () => {
   net = await TestNetwork.create()
@@ -44,4 +45,9 @@ it('shows who consumed a token, and refuses names that are none', async () => {
   const pages = ['/tokens/bank', '/records/ab', '/tokens/auditor-1-0']
   const replies = await Promise.all(pages.map(page => fetch(`${net.validator(0).http}${page}`)))
   expect(replies.map(({ status }) => status)).toEqual([400, 400, 404])
+
+  // as while the block is being written
+  vi.spyOn(ChainStore.prototype, 'decision').mockReturnValue(undefined)
+  const page = await net.get(0, '/tokens/bank-1-0')
+  expect([page.state, page.consumed]).toEqual(['unspent', undefined])
 })

@@ -27,8 +27,10 @@ function nameOfSigner(state: StateReader, signer: Digest): string | undefined {
     ?.name
 }
 
-/** The payment that consumed a token. */
-function showUse(executor: Executor, chain: ChainStore, use: SignedUse): Record<string, unknown> {
+/** The payment that consumed a token. Undefined until its block is stored, which the state does not wait for. */
+function showUse(executor: Executor, chain: ChainStore, use: SignedUse): Record<string, unknown> | undefined {
+  const decision = chain.decision(use.record)
+  if (!decision) return undefined
   const { record } = executor.record(use.record)!
   const { kind, signer, number } = record
   return {
@@ -37,7 +39,7 @@ function showUse(executor: Executor, chain: ChainStore, use: SignedUse): Record<
     by: nameOfSigner(executor.state, signer) ?? signer,
     user: 'user' in record ? toHex(record.user) : undefined,
     number,
-    height: chain.decision(use.record)?.height,
+    height: decision.height,
     transaction: use.transaction,
     payload: use.payload,
   }
@@ -53,21 +55,18 @@ function showToken(executor: Executor, chain: ChainStore, text: string): Record<
     const history = tokenHistory(state, fingerprint, publication, index)
     if (!history) continue
     const { value, issuedAt, payBy, expiry } = history.publication
-    const { consumed } = history
+    const consumed = history.consumed && showUse(executor, chain, history.consumed)
+    const hasExpired = !history.consumed && isExpired(state, history.publication, executor.tip.block.header.time)
     return {
       serial: text,
-      state: consumed
-        ? 'consumed'
-        : isExpired(state, history.publication, executor.tip.block.header.time)
-          ? 'expired'
-          : 'unspent',
+      state: consumed ? 'consumed' : hasExpired ? 'expired' : 'unspent',
       bank,
       value: value.toString(),
       issuedAt: isoTime(issuedAt),
       payBy: isoTime(payBy),
       expiry: isoTime(expiry),
       hash: toHex(history.hash),
-      ...(consumed && { consumed: showUse(executor, chain, consumed) }),
+      consumed,
     }
   }
   throw new MupibError('not_found', `no token ${text} was published`)
