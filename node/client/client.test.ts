@@ -507,6 +507,23 @@ it.each(['inFlightRecords', 'inFlightBytes'] as const)(
   },
 )
 
+it('holds no record back behind repetitions of another while there is room', async () => {
+  const { net, client } = await setUp()
+  const usual = { ...clientSettings }
+  onTestFinished(() => void Object.assign(clientSettings, usual))
+  const first = publication(net)
+  const second = publication(net, 2, first.digest)
+  const third = publication(net, 3, second.digest)
+  Object.assign(clientSettings, { inFlightRecords: 1 })
+  const answers = [first, second, second, third].map(record => client.submit(record))
+  Object.assign(clientSettings, usual)
+  await answers[0]
+  net.ledger.isHolding = true
+  await until(() => net.ledger.isHeld(third.digest))
+  net.ledger.release()
+  await Promise.all(answers)
+})
+
 describe('sequenceHead', () => {
   it('is what f+1 validators report, whatever one of them says', async () => {
     const { net, client } = await setUp()

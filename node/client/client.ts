@@ -220,16 +220,19 @@ class Client implements LedgerClient, RequestContext {
     while (!this.#hasRoom() && !this.#isClosed && !this.#submissions.has(record.digest))
       await new Promise<void>(resolve => this.#waiting.push(resolve))
     this.#checkOpen()
-    const known = this.#submissions.get(record.digest)
-    if (known) return known.answered
+    const { answered } = this.#submissions.get(record.digest) ?? this.#addSubmission(record)
+    // whoever waited behind this one may fit as well
+    if (this.#hasRoom()) this.#waiting.shift()?.()
+    return answered
+  }
+
+  #addSubmission(record: SignedRecord): Submission {
     const submission = new Submission(this.#nextId(), record, this)
     this.#submissions.set(record.digest, submission)
     this.#recordsInFlight += 1
     this.#bytesInFlight += countedBytes(record)
     if (this.#fresh.push(submission) === 1) setImmediate(() => this.#openFresh())
-    // whoever waited behind this one may fit as well
-    if (this.#hasRoom()) this.#waiting.shift()?.()
-    return submission.answered
+    return submission
   }
 
   /** Sends what was submitted in one turn of the event loop together: it shares signatures. */
