@@ -1,6 +1,7 @@
 // Checks that metrics follow Prometheus' conventions, with its own tool if it is installed.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { afterAll, expect, it } from 'vitest'
+import type { Commit } from '../replica/executor.ts'
 import { Metrics } from './metrics.ts'
 
 const metrics = new Metrics({
@@ -28,6 +29,12 @@ it('what counts is a counter called _total, and nothing else is', async () => {
   for (const [name, type] of types) expect([name, name!.endsWith('_total')]).toEqual([name, type === 'counter'])
   expect(text).toMatch(/^mupib_gossip_skipped_total 6$/m)
   expect(text).toMatch(/^mupib_client_budget_spent{client="auditor"} 0.25$/m)
+})
+
+it('counts final blocks since the start, also fetched ones, for which the core has no effect', async () => {
+  for (const height of [2, 7])
+    metrics.committed({ records: [], verdicts: {}, tip: { block: { header: { height } } } } as unknown as Commit)
+  expect(await metrics.registry.metrics()).toMatch(/^mupib_blocks_final_total 6$/m)
 })
 
 it.skipIf(spawnSync('promtool', ['--version']).error !== undefined)('promtool has nothing to say', async () => {

@@ -77,12 +77,14 @@ export class Metrics {
     buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.05, 0.2, 1],
     registers: [this.registry],
   })
+  #countedHeight: number
 
   #counter<T extends string>(name: string, help: string, labelNames: T[] = []): prometheus.Counter<T> {
     return new prometheus.Counter({ name, help, labelNames, registers: [this.registry] })
   }
 
   constructor(gauges: Gauges) {
+    this.#countedHeight = gauges.height()
     measureProgram(this.registry, gauges)
     const gauge = (name: string, help: string, read: () => number | undefined): void => {
       new prometheus.Gauge({
@@ -137,7 +139,6 @@ export class Metrics {
   }
 
   observe(effect: Effect): void {
-    if (effect.type === 'commit') this.#blocks.inc(effect.blocks.length)
     if (effect.type === 'evidence') this.#evidence.inc()
     if (effect.type !== 'report') return
     const { type } = effect.event
@@ -145,8 +146,11 @@ export class Metrics {
       this.#views.inc({ end: type })
   }
 
-  /** Counts what became final. */
-  committed({ records, verdicts }: Commit): void {
+  /** Counts what became final, by consensus or by block sync. */
+  committed({ records, verdicts, tip }: Commit): void {
+    const { height } = tip.block.header
+    this.#blocks.inc(height - this.#countedHeight)
+    this.#countedHeight = height
     for (const { verdict } of records) this.#records.inc({ kind: verdict.kind, answer: verdict.refusal ?? 'decided' })
     for (const [verdict, count] of Object.entries(verdicts)) this.#tokens.inc({ verdict }, count)
   }
