@@ -28,7 +28,7 @@ import { type AddressBook, openAddressBook } from './address-book.ts'
 import { codeOf, isDamage, isOfTheMoment, isSendersFault } from './faults.ts'
 import type { Taken } from './mempool/admission.ts'
 import type { Level } from './monitoring/events.ts'
-import { createGossip, type Gossip } from './p2p/gossip.ts'
+import { createGossip, type Gossip, type Verdict } from './p2p/gossip.ts'
 import { createHost, type Host, type PeerRole } from './p2p/host.ts'
 import { networkLimits } from './p2p/limits.ts'
 import { createLinks, type Links } from './p2p/links.ts'
@@ -129,9 +129,11 @@ class ValidatorTransport implements Transport {
       onRequest: (peerId, bytes) => this.#onRequest(peerId, bytes),
     })
     this.#sessions = await createSessionServer({ host, onSession: session => this.#options.openSession(session) })
-    this.#gossip = await createGossip({ host, topics: Object.values(topics), onMessage: () => {} })
-    for (const topic of Object.values(topics))
-      this.#gossip.setValidator(topic, (peerId, bytes) => this.#onGossip(peerId, bytes))
+    this.#gossip = await createGossip({
+      host,
+      topics: Object.values(topics),
+      onMessage: (peerId, bytes) => this.#onGossip(peerId, bytes),
+    })
     await host.start()
     await this.#gossip.start()
     const others = genesis.validators.filter((_, index) => index !== this.#options.self)
@@ -215,7 +217,7 @@ class ValidatorTransport implements Transport {
   }
 
   gossipSkipped(): number {
-    return this.#gossip?.counts().skipped ?? 0
+    return this.#gossip?.skipped() ?? 0
   }
 
   blame(peer: number, reason: string): void {
@@ -265,7 +267,7 @@ class ValidatorTransport implements Transport {
     }
   }
 
-  async #onGossip(peerId: string, bytes: Uint8Array): Promise<'accept' | 'ignore' | 'reject'> {
+  async #onGossip(peerId: string, bytes: Uint8Array): Promise<Verdict> {
     try {
       const state = await this.#options.takeRecord(peerId, bytes)
       // A validator that already has it need not forward it; the publisher sends it to the others.

@@ -15,7 +15,7 @@ import {
 } from '../testing/p2p.ts'
 import { until } from '../testing/waiting.ts'
 import { withResolvers } from '../with-resolvers.ts'
-import { createGossip, type Gossip } from './gossip.ts'
+import { createGossip, type Gossip, type GossipOptions } from './gossip.ts'
 import type { PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { createRedialer } from './redial.ts'
@@ -23,34 +23,34 @@ import { TimeShares } from './time-shares.ts'
 
 interface Node extends TestHost {
   gossip: Gossip
-  received: { topic: string; from: string; bytes: Uint8Array; at: number }[]
+  /** Decides on each message; accepts by default. */
+  judge: GossipOptions['onMessage']
+  received: { bytes: Uint8Array; at: number }[]
 }
 
 /** Where gossipsub keeps what it has heard. */
 interface Remembering {
-  readonly seenCache: { readonly size: number }
-  readonly mcache: { readonly msgs: ReadonlyMap<string, { readonly message: RPC.Message }> }
+  readonly seenCache: { readonly size: number; put(id: string): boolean }
+  readonly mcache: { readonly msgs: Map<string, { readonly message: RPC.Message }> }
   readonly score: { readonly deliveryRecords: { readonly records: ReadonlyMap<string, unknown> } }
 }
 
-async function createNode(
-  number: number,
-  admitted: Map<string, PeerRole>,
-  networkTag = 'abcd1234',
-  skipBytes?: number,
-): Promise<Node> {
+async function createNode(number: number, admitted: Map<string, PeerRole>, networkTag = 'abcd1234'): Promise<Node> {
   const { host, events } = await createTestHost(number, admitted, { networkTag })
   const received: Node['received'] = []
   const gossip = await createGossip({
     host,
     topics: ['publications', 'blocks'],
-    onMessage: (topic, from, bytes) => received.push({ topic, from, bytes, at: Date.now() }),
-    ...(skipBytes === undefined ? {} : { skipBytes }),
+    onMessage(peerId, bytes) {
+      received.push({ bytes, at: Date.now() })
+      return node.judge(peerId, bytes)
+    },
   })
+  const node: Node = { host, events, gossip, received, judge: () => 'accept' }
   stopAfter(() => gossip.stop())
   await host.start()
   await gossip.start()
-  return { host, events, gossip, received }
+  return node
 }
 
 function connect(nodes: Node[], newcomer: Node): void {
@@ -139,22 +139,21 @@ describe('gossip', () => {
       if (number % 100 === 99) await new Promise(resolve => setImmediate(resolve))
     }
     const heard = ({ received }: Node, before = Number.POSITIVE_INFINITY): number[] =>
-      received.filter(({ topic, at }) => topic === 'publications' && at < before).map(({ bytes }) => numberOf(bytes))
+      received.filter(({ bytes, at }) => bytes.length === 1_000 && at < before).map(({ bytes }) => numberOf(bytes))
     await until(() => nodes.slice(1).every(node => new Set(heard(node)).size >= 1_000))
     // some may be lost, since nothing depends on them, but none may come twice while it is remembered
     for (const numbers of nodes.slice(1).map(node => heard(node, forgottenAt)))
       expect(numbers).toHaveLength(new Set(numbers).size)
   }, 60_000)
 
-  it('delivers what the validator of the topic accepts, and rejects cost the sender', async () => {
+  it('passes on only what is accepted, and only rejects cost the sender', async () => {
     withoutTimeShares()
-    const [a, b] = (await network(2)) as [Node, Node]
-    b.gossip.setValidator('blocks', (_peerId, bytes) =>
-      bytes[0] === 1 ? 'accept' : bytes[0] === 2 ? 'ignore' : 'reject',
-    )
-    b.gossip.setValidator('publications', async () => {
-      throw new Error('a bug of ours')
-    })
+    const [a, b, { mcache }] = await openPair()
+    const kept = vi.spyOn(mcache.msgs, 'set')
+    b.judge = async (_peerId, [first]) => {
+      if (first === 4) throw new Error('a bug of ours')
+      return first === 1 ? 'accept' : first === 2 ? 'ignore' : 'reject'
+    }
     await until(() => {
       a.gossip.publish('blocks', Uint8Array.of(1, ...crypto.getRandomValues(new Uint8Array(8))))
       return b.received.length > 0
@@ -162,27 +161,29 @@ describe('gossip', () => {
     a.gossip.publish('blocks', Uint8Array.of(2))
     a.gossip.publish('blocks', Uint8Array.of(3))
     a.gossip.publish('publications', Uint8Array.of(4))
-    await until(() => b.gossip.counts().ignored === 2 && b.gossip.counts().rejected === 1)
-    expect(b.received.every(({ topic, bytes }) => topic === 'blocks' && bytes[0] === 1)).toBe(true)
+    await until(() => b.received.filter(({ bytes }) => bytes[0] !== 1).length === 3)
+    expect(new Set(kept.mock.calls.map(([, { message }]) => message.data![0]))).toEqual(new Set([1]))
+    expect(b.events.filter(event => event.kind === 'peer_penalized')).toHaveLength(1)
     expect(b.host.score.points(a.host.peerId)).toBeGreaterThan(0)
     expect(b.events.some(event => event.kind === 'gossip_validator_failed')).toBe(true)
   })
 
   it('ignores messages while too much waits for its check, and takes them again afterwards', async () => {
     withoutTimeShares()
-    const [a, b] = (await network(2)) as [Node, Node]
+    const [a, b, { seenCache }] = await openPair()
+    const seen = vi.spyOn(seenCache, 'put')
     const { promise: checked, resolve } = withResolvers<'accept'>()
     const bytes = 1024 * 1024
     const most = networkLimits.gossipValidatingBytes / bytes
     let waiting = 0
-    b.gossip.setValidator('blocks', () => {
+    b.judge = () => {
       waiting += 1
       return checked
-    })
+    }
     let number = 0
     await until(() => {
       a.gossip.publish('blocks', numbered(number++, bytes))
-      return b.gossip.counts().overloaded > 0
+      return seen.mock.calls.length > most
     })
     expect(waiting).toBe(most)
     resolve('accept')
@@ -218,14 +219,14 @@ describe('gossip', () => {
       await Promise.resolve()
     }
     expect(skipped).toBeGreaterThan(0)
-    expect(skipped).toBe(a.gossip.counts().skipped)
+    expect(skipped).toBe(a.gossip.skipped())
   })
 
   it('goes on publishing while one of three peers does not read', async () => {
     withoutTimeShares()
     const [a, deaf, ...others] = (await network(4)) as [Node, Node, Node, Node]
     await stopReading(a, deaf)
-    for (const node of others) node.gossip.setValidator('blocks', () => 'ignore')
+    for (const node of others) node.judge = () => 'ignore'
     const { streams } = a.host.connections(deaf.host.peerId)[0]!
     let number = 0
     await until(() => {
@@ -236,7 +237,7 @@ describe('gossip', () => {
 
   it('soon forgets messages that it has ignored', async () => {
     const [a, b, { seenCache, score }] = await openPair()
-    b.gossip.setValidator('blocks', () => 'ignore')
+    b.judge = () => 'ignore'
     await until(() => a.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(8))) && seenCache.size > 0)
     await a.gossip.stop()
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + networkLimits.gossipSeenMs, shouldAdvanceTime: true })
@@ -268,10 +269,10 @@ describe('gossip', () => {
 
   it('cuts the stream of a peer whose messages take more than its share of the time', async () => {
     const [a, b] = (await network(2)) as [Node, Node]
-    b.gossip.setValidator('blocks', () => {
+    b.judge = () => {
       workFor(100)
       return 'ignore'
-    })
+    }
     await until(() => {
       a.gossip.publish('blocks', crypto.getRandomValues(new Uint8Array(16)))
       return b.gossip.subscribers('blocks').length === 0
@@ -282,11 +283,11 @@ describe('gossip', () => {
   it.for([false, true])('does so in the middle of a packet; if that ends with a reset: %s', async isReset => {
     const [a, b] = (await network(2)) as [Node, Node]
     let checked = 0
-    b.gossip.setValidator('blocks', () => {
+    b.judge = () => {
       checked += 1
       workFor(100)
       return 'ignore'
-    })
+    }
     const raw = await openRaw(a, b)
     raw.send(Buffer.concat(Array.from({ length: 50 }, (_, number) => frameOf({ data: numbered(number) }))))
     if (isReset) raw.abort(new Error('reset'))

@@ -11,26 +11,15 @@ import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { TimeShares } from './time-shares.ts'
 
-/** `accept`: deliver and pass on; `ignore`: neither; `reject`: neither, and the sender loses points. */
+/** `accept`: pass it on; `ignore`: drop it; `reject`: drop it, and the sender loses points. */
 export type Verdict = 'accept' | 'ignore' | 'reject'
-export type GossipValidator = (peerId: string, bytes: Uint8Array) => Verdict | Promise<Verdict>
 
 export interface GossipOptions {
   host: Host
   /** Short names of the topics; on the wire, each includes the network's tag. */
   topics: readonly string[]
-  /** An accepted message from another validator. */
-  onMessage: (topic: string, peerId: string, bytes: Uint8Array) => void
-  skipBytes?: number
-}
-
-export interface GossipCounts {
-  /** Own messages that were not published because too much was queued for half of the peers. */
-  skipped: number
-  ignored: number
-  rejected: number
-  /** Messages ignored because too many were being validated. */
-  overloaded: number
+  /** Handles a new message from another validator, on any topic, and decides whether it is passed on. */
+  onMessage: (peerId: string, bytes: Uint8Array) => Verdict | Promise<Verdict>
 }
 
 export interface Gossip {
@@ -39,11 +28,10 @@ export interface Gossip {
    * Never throws for a repeated message.
    */
   publish(topic: string, bytes: Uint8Array): boolean
-  /** Sets the check before a message is delivered and passed on. Without it, everything is accepted. */
-  setValidator(topic: string, validator: GossipValidator): void
   /** Validators known to subscribe to a topic. */
   subscribers(topic: string): string[]
-  counts(): GossipCounts
+  /** Counts own messages that were not published because too much was queued for half of the peers. */
+  skipped(): number
   /** Starts; call it after the host has started. */
   start(): Promise<void>
   stop(): Promise<void>
@@ -137,11 +125,9 @@ function createRegistrar(host: Host) {
 
 /** Creates the gossip of a validator's host; it runs from `start` to `stop`. */
 export async function createGossip(options: GossipOptions): Promise<Gossip> {
-  const { host, skipBytes = networkLimits.gossipSkipBytes } = options
+  const { host } = options
   const fullName = (topic: string): string => `mupib/${host.networkTag}/${topic}`
-  const shortNames = new Map(options.topics.map(topic => [fullName(topic), topic]))
-  const validators = new Map<string, GossipValidator>()
-  const counts: GossipCounts = { skipped: 0, ignored: 0, rejected: 0, overloaded: 0 }
+  const topics = options.topics.map(fullName)
   const { registrar, topology } = createRegistrar(host)
 
   const sub: GossipSub = gossipsub({
@@ -167,7 +153,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     Dout: 2,
     Dlazy: 6,
     msgIdFn: message => toMessageId(message.topic, message.data),
-    allowedTopics: [...shortNames.keys()],
+    allowedTopics: topics,
     maxInboundDataLength: networkLimits.gossipFrameBytes,
     maxOutboundBufferSize: networkLimits.gossipCutBytes,
     // The defaults let one frame decode into 600,000 objects. Honest peers send one list of ids for each topic.
@@ -180,7 +166,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
       maxIdontwantMessageIDs: 0,
       maxPeerInfos: 0,
     },
-    scoreParams: scoring([...shortNames.keys()]),
+    scoreParams: scoring(topics),
     scoreThresholds: { gossipThreshold: -10, publishThreshold: -50, graylistThreshold: -80 },
   })({
     privateKey: host.privateKey,
@@ -207,21 +193,18 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
   sub.protocols.length = 1
 
   const inValidation = { messages: 0, bytes: 0 }
-  const check = async (topic: string, peerId: string, data: Uint8Array): Promise<Verdict> => {
+  const check = async (peerId: string, data: Uint8Array): Promise<Verdict> => {
     if (data.byteLength > networkLimits.gossipMessageBytes) return 'reject'
-    const validator = validators.get(topic)
-    if (validator === undefined) return 'accept'
     if (
       inValidation.messages >= networkLimits.gossipValidatingMessages ||
       inValidation.bytes >= networkLimits.gossipValidatingBytes
     ) {
-      counts.overloaded += 1
       return 'ignore'
     }
     inValidation.messages += 1
     inValidation.bytes += data.byteLength
     try {
-      return await validator(peerId, data)
+      return await options.onMessage(peerId, data)
     } catch (error) {
       host.log({ kind: 'gossip_validator_failed', peerId, reason: String(error) })
       return 'ignore'
@@ -231,29 +214,16 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     }
   }
 
-  for (const [name, topic] of shortNames) {
-    sub.topicValidators.set(name, async (peer, message) => {
+  for (const topic of topics) {
+    sub.topicValidators.set(topic, async (peer, message) => {
       const peerId = peer.toString()
-      const verdict = await check(topic, peerId, message.data)
+      const verdict = await check(peerId, message.data)
       if (verdict === 'accept') return TopicValidatorResult.Accept
-      if (verdict === 'ignore') {
-        counts.ignored += 1
-        return TopicValidatorResult.Ignore
-      }
-      counts.rejected += 1
+      if (verdict === 'ignore') return TopicValidatorResult.Ignore
       host.penalize(peerId, networkLimits.penaltyMalformed, 'gossip_rejected')
       return TopicValidatorResult.Reject
     })
   }
-  sub.addEventListener('gossipsub:message', event => {
-    const topic = shortNames.get(event.detail.msg.topic)
-    if (topic === undefined) return
-    try {
-      options.onMessage(topic, event.detail.propagationSource.toString(), event.detail.msg.data)
-    } catch (error) {
-      host.log({ kind: 'gossip_handler_failed', reason: String(error) })
-    }
-  })
 
   const logFailure = (error: unknown): void => host.log({ kind: 'gossip_failed', reason: String(error) })
   const toldAt = new Map<string, number>()
@@ -271,6 +241,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
   }
   sub.addEventListener('gossipsub:heartbeat', restore)
 
+  let skipped = 0
   let stopListening = (): void => {}
   return {
     publish(topic, bytes) {
@@ -280,10 +251,10 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
           `a gossip message of ${bytes.byteLength} bytes: at most ${networkLimits.gossipMessageBytes}`,
         )
       const streams = host.connectedPeers().flatMap(peerId => outgoing(peerId).slice(-1))
-      const full = streams.filter(stream => stream.writeBufferLength + bytes.byteLength > skipBytes)
+      const full = streams.filter(stream => stream.writeBufferLength + bytes.byteLength > networkLimits.gossipSkipBytes)
       // a minority that does not read loses its streams instead, or it could silence us
       if (full.length > 0 && 2 * full.length >= streams.length) {
-        counts.skipped += 1
+        skipped += 1
         return false
       }
       sub
@@ -291,12 +262,11 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
         .catch((error: unknown) => host.log({ kind: 'gossip_publish_failed', reason: String(error) }))
       return true
     },
-    setValidator: (topic, validator) => validators.set(topic, validator),
     subscribers: topic => sub.getSubscribers(fullName(topic)).map(String),
-    counts: () => ({ ...counts }),
+    skipped: () => skipped,
     async start() {
       await start(sub)
-      for (const topic of options.topics) sub.subscribe(fullName(topic))
+      for (const topic of topics) sub.subscribe(topic)
       stopListening = host.onPeers({
         onConnect: tell,
         onDisconnect(peerId) {

@@ -18,7 +18,7 @@ async function createNode(number: number, onLinkUp: () => void) {
   const links = await createLinks({ host, random: Math.random, onFrame: () => {}, onLinkUp })
   const requests = await createRequests({ host, random: Math.random, onRequest: async () => Uint8Array.of(1) })
   const sessions = await createSessionServer({ host, onSession: () => ({ onFrame: () => {} }) })
-  const gossip = await createGossip({ host, topics: ['blocks'], onMessage: () => {} })
+  const gossip = await createGossip({ host, topics: ['blocks'], onMessage: () => 'accept' })
   await host.start()
   await gossip.start()
   return { host, parts: [gossip, sessions, requests, links, host] }

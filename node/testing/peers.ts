@@ -194,7 +194,7 @@ export class EvilValidator {
         return answer instanceof Uint8Array ? answer : encodeFetchResponse(answer)
       },
     })
-    const gossip = await createGossip({ host, topics: Object.values(topics), onMessage: () => {} })
+    const gossip = await createGossip({ host, topics: Object.values(topics), onMessage: () => 'accept' })
     await host.start()
     await gossip.start()
     const peers = net.running().map(({ peerId, multiaddrs }) => ({ peerId, multiaddrs }))
