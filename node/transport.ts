@@ -64,18 +64,6 @@ export interface TransportOptions {
   log(level: Level, event: Record<string, unknown>, message: string): void
 }
 
-export interface Transport extends Peers {
-  start(): Promise<void>
-  stop(): Promise<void>
-  multiaddrs(): readonly string[]
-  /** Returns the validators with a live link. */
-  linked(): readonly number[]
-  /** A client made a request that no honest client makes. */
-  blameClient(peerId: string, reason: string): void
-  drop(peerId: string, reason: string): void
-  gossipSkipped(): number
-}
-
 const messageFrame = (message: Message): Uint8Array => {
   switch (message.type) {
     case 'vote':
@@ -87,9 +75,7 @@ const messageFrame = (message: Message): Uint8Array => {
   }
 }
 
-export const createTransport = (options: TransportOptions): Transport => new ValidatorTransport(options)
-
-class ValidatorTransport implements Transport {
+export class Transport implements Peers {
   readonly #options: TransportOptions
   #host: Host | undefined
   #links: Links | undefined
@@ -170,6 +156,7 @@ class ValidatorTransport implements Transport {
     return this.#host?.multiaddrs() ?? []
   }
 
+  /** Returns the validators with a live link. */
   linked(): readonly number[] {
     return this.#indices(this.#links?.linkedPeers() ?? [])
   }
@@ -225,6 +212,7 @@ class ValidatorTransport implements Transport {
     this.#host?.penalize(this.#peerIdOf(peer), networkLimits.penaltyMalformed, reason)
   }
 
+  /** Penalizes a client for a request that no honest client makes. */
   blameClient(peerId: string, reason: string): void {
     this.#options.refused('bad_request')
     this.#host?.penalize(peerId, networkLimits.penaltyBadRequest, reason)

@@ -27,7 +27,7 @@ import type { Commit } from './replica/executor.ts'
 import type { InjectedMachineFor } from './replica/fault-injection.ts'
 import { Replica } from './replica/replica.ts'
 import { abandon, shutDown } from './shut-down.ts'
-import { createTransport, type Transport } from './transport.ts'
+import { Transport } from './transport.ts'
 
 /** A running validator. */
 export interface RunningValidator {
@@ -168,7 +168,7 @@ class Validator implements RunningValidator {
   }
 
   #createTransport(): Transport {
-    return createTransport({
+    return new Transport({
       genesis: this.#genesis,
       network: this.#home.network,
       self: this.#self,
