@@ -26,7 +26,6 @@ import {
 } from '../proto/wire/validator-messages.ts'
 import { type AddressBook, openAddressBook } from './address-book.ts'
 import { codeOf, isDamage, isOfTheMoment, isSendersFault } from './faults.ts'
-import type { Taken } from './mempool/admission.ts'
 import type { Level } from './monitoring/events.ts'
 import { createGossip, type Gossip, type Verdict } from './p2p/gossip.ts'
 import { createHost, type Host, type PeerRole } from './p2p/host.ts'
@@ -35,7 +34,7 @@ import { createLinks, type Links } from './p2p/links.ts'
 import { createRedialer, type Redialer } from './p2p/redial.ts'
 import { createRequests, type Requests } from './p2p/requests.ts'
 import { createSessionServer, type Session, type SessionHandlers, type SessionServer } from './p2p/sessions.ts'
-import type { Peers } from './replica/replica.ts'
+import type { Peers, Replica } from './replica/replica.ts'
 import { topics } from './sync/announcements.ts'
 import type { Patience } from './sync/fetcher.ts'
 
@@ -47,16 +46,10 @@ export interface TransportOptions {
   readonly listen: readonly string[]
   readonly peersFile: string
   roleOf(peerId: string): PeerRole | undefined
-  /** Handles a message from a validator. Throws if it is false. */
-  receive(from: number, message: Message): void
-  /** Takes a record that a peer gossiped. */
-  takeRecord(from: string, bytes: Uint8Array): Promise<Taken>
-  /** Answers a validator's fetch request. */
-  answer(from: number, request: FetchRequest): Promise<FetchResponse>
+  /** Returns the receiver of what validators send. It is created later, because it sends through the transport. */
+  replica(): Pick<Replica, 'linkUp' | 'receive' | 'announced' | 'gossiped' | 'answer'>
   openSession(session: Session): SessionHandlers
   onLink(peer: number, up: boolean): void
-  /** A validator reports that these records are pending there. */
-  onAnnounced(from: number, digests: readonly Digest[]): void
   /** A message was refused with this code. */
   refused(code: string): void
   /** Something went wrong here, not caused by others: a damaged store or a bug. */
@@ -180,7 +173,9 @@ export class Transport implements Peers {
 
   #onLink(peerId: string, up: boolean): void {
     const peer = validatorIndexOf(this.#options.genesis, peerId)
-    if (peer !== undefined) this.#options.onLink(peer, up)
+    if (peer === undefined) return
+    if (up) this.#options.replica().linkUp(peer)
+    this.#options.onLink(peer, up)
   }
 
   // Sending
@@ -239,25 +234,26 @@ export class Transport implements Peers {
   }
 
   #takeFrame(from: number, frame: ConsensusFrame): void {
+    const replica = this.#options.replica()
     switch (frame.type) {
       case 'announcement':
-        this.#options.onAnnounced(from, frame.digests)
+        replica.announced(from, frame.digests)
         break
       case 'vote':
-        this.#options.receive(from, { type: 'vote', vote: decodeVote(frame.bytes) })
+        replica.receive(from, { type: 'vote', vote: decodeVote(frame.bytes) })
         break
       case 'certificate':
-        this.#options.receive(from, { type: 'certificate', certificate: decodeQuorumCertificate(frame.bytes) })
+        replica.receive(from, { type: 'certificate', certificate: decodeQuorumCertificate(frame.bytes) })
         break
       case 'proposal':
-        this.#options.receive(from, { type: 'proposal', proposal: decodeProposal(frame.bytes) })
+        replica.receive(from, { type: 'proposal', proposal: decodeProposal(frame.bytes) })
         break
     }
   }
 
   async #onGossip(peerId: string, bytes: Uint8Array): Promise<Verdict> {
     try {
-      const state = await this.#options.takeRecord(peerId, bytes)
+      const state = await this.#options.replica().gossiped(peerId, bytes)
       // A validator that already has it need not forward it; the publisher sends it to the others.
       return state === 'held' ? 'accept' : 'ignore'
     } catch (error) {
@@ -274,7 +270,7 @@ export class Transport implements Peers {
     const from = validatorIndexOf(this.#options.genesis, peerId)!
     const request = decodeFetchRequest(bytes)
     try {
-      return encodeFetchResponse(await this.#options.answer(from, request))
+      return encodeFetchResponse(await this.#options.replica().answer(from, request))
     } catch (error) {
       this.#options.failed(error)
       throw isDamage(codeOf(error)) ? new MupibError('stopped', 'this validator has to stop') : error

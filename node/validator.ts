@@ -176,15 +176,9 @@ class Validator implements RunningValidator {
       listen: this.#config.listen,
       peersFile: this.#config.peers,
       roleOf: peerId => this.#members.roleOf(peerId),
-      receive: (from, message) => this.#replica.receive(from, message),
-      takeRecord: (from, bytes) => this.#replica.gossiped(from, bytes),
-      answer: (from, request) => this.#replica.answer(from, request),
+      replica: () => this.#replica,
       openSession: session => this.#clients.open(session),
-      onLink: (peer, up) => {
-        if (up) this.#replica.linkUp(peer)
-        this.#events.emit(linkEvent(this.#nameOf(peer), up))
-      },
-      onAnnounced: (from, digests) => this.#replica.announced(from, digests),
+      onLink: (peer, up) => this.#events.emit(linkEvent(this.#nameOf(peer), up)),
       refused: code => this.#metrics.refused(code),
       failed: error => this.#failed(error),
       log: (level, event, message) => this.#log[level](event, message),
