@@ -21,9 +21,6 @@ export interface LinksOptions {
   /** From now on, `send` reaches this peer. Anything sent before may have been lost. */
   onLinkUp?: (peerId: string) => void
   onLinkDown?: (peerId: string, end: StreamEnd) => void
-  frameBytesMax?: number
-  queueBytesMax?: number
-  queueFramesMax?: number
 }
 
 export interface Links {
@@ -38,15 +35,14 @@ export interface Links {
 }
 
 export async function createLinks(options: LinksOptions): Promise<Links> {
-  const { host, frameBytesMax = limits.frameBytes } = options
-  const { queueBytesMax = networkLimits.linkQueueBytes, queueFramesMax = networkLimits.linkQueueFrames } = options
+  const { host } = options
   const protocol = host.protocol('link')
   const incoming = new Map<string, FramedStream>()
   const shares = new TimeShares()
 
   await host.handle(protocol, ['validator'], (raw, peerId) => {
     const stream = new FramedStream(raw, {
-      frameBytesMax,
+      frameBytesMax: limits.frameBytes,
       queueBytesMax: 0,
       queueFramesMax: 0,
       rest: shares.rest(peerId),
@@ -74,7 +70,11 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
     protocol,
     random: options.random,
     isWanted: peerId => host.roleOf(peerId) === 'validator',
-    framing: () => ({ frameBytesMax, queueBytesMax, queueFramesMax }),
+    framing: () => ({
+      frameBytesMax: limits.frameBytes,
+      queueBytesMax: networkLimits.linkQueueBytes,
+      queueFramesMax: networkLimits.linkQueueFrames,
+    }),
     onUp(peerId) {
       host.log({ kind: 'link_up', peerId })
       options.onLinkUp?.(peerId)

@@ -21,10 +21,6 @@ export interface RedialerOptions {
   isMutual: boolean
   /** Uniform in [0, 1). */
   random: () => number
-  /** Longest pause between two attempts. */
-  capMs?: number
-  onConnect?: (peerId: string) => void
-  onDisconnect?: (peerId: string) => void
 }
 
 export interface Redialer {
@@ -44,7 +40,7 @@ interface Target {
 
 /** Starts dialling; `stop` ends everything. */
 export function createRedialer(options: RedialerOptions): Redialer {
-  const { host, random, capMs = networkLimits.redialCapMs } = options
+  const { host, random } = options
   const targets = new Map<string, Target>()
   const slowTimers = new Set<NodeJS.Timeout>()
   let isStopped = false
@@ -114,7 +110,6 @@ export function createRedialer(options: RedialerOptions): Redialer {
       target.timer = undefined
       target.connectedAt = performance.now()
       target.lastError = undefined
-      options.onConnect?.(peerId)
     },
     onDisconnect(peerId) {
       const target = targets.get(peerId)
@@ -123,13 +118,12 @@ export function createRedialer(options: RedialerOptions): Redialer {
       const wasStable = performance.now() - target.connectedAt >= networkLimits.redialStableMs
       if (wasStable) target.backoff.reset()
       schedule(peerId, target, politeMs(peerId, networkLimits.redialPoliteMs) + (wasStable ? 0 : target.backoff.next()))
-      options.onDisconnect?.(peerId)
     },
   })
 
   for (const { peerId, multiaddrs } of options.peers) {
     if (peerId === host.peerId || targets.has(peerId)) continue
-    const backoff = createBackoff({ firstMs: networkLimits.redialFirstMs, capMs, random })
+    const backoff = createBackoff({ firstMs: networkLimits.redialFirstMs, capMs: networkLimits.redialCapMs, random })
     const target: Target = {
       multiaddrs,
       backoff,

@@ -145,8 +145,6 @@ export interface ClientSessionOptions {
   /** Called whenever the session is up. Anything sent in an earlier one may have been lost. */
   onUp?: () => void
   onDown?: (end: StreamEnd) => void
-  /** Longest pause between two dials. */
-  capMs?: number
   inFlightMax?: number
   frameBytesMax?: number
   queueBytesMax?: number
@@ -188,13 +186,11 @@ export function openSession(options: ClientSessionOptions): ClientSession {
       options.onDown?.(end)
     },
   })
-  const { capMs } = options
   const redialer = createRedialer({
     host,
     peers: [{ peerId, multiaddrs: options.multiaddrs }],
     isMutual: false,
     random: options.random,
-    ...(capMs === undefined ? {} : { capMs }),
   })
   return {
     get isUp() {
