@@ -10,18 +10,9 @@ import { createRedialer } from './redial.ts'
 type ClientRole = Exclude<PeerRole, 'validator' | 'user' | 'vendor'>
 
 /** The validator's end of a session. */
-export interface Session {
+export interface Session extends Pick<FramedStream, 'isOpen' | 'bufferedBytes' | 'send' | 'drained' | 'close'> {
   readonly peerId: string
   readonly role: PeerRole
-  readonly isOpen: boolean
-  /** Bytes waiting for the client. */
-  readonly bufferedBytes: number
-  /** Returns false if the session is closed, or was just cut because the client reads too slowly. */
-  send(frame: Uint8Array): boolean
-  /** Resolves when nothing waits to be written, or the session has ended. */
-  drained(): Promise<void>
-  /** Writes what is queued, then ends the session. */
-  close(): Promise<void>
 }
 
 export interface SessionHandlers {
@@ -58,7 +49,7 @@ export async function createSessionServer(options: SessionServerOptions): Promis
   const { host, inFlightMax = networkLimits.sessionInFlight, frameBytesMax = networkLimits.sessionFrameBytes } = options
   const { queueBytesMax = networkLimits.sessionQueueBytes } = options
   const protocol = host.protocol(options.protocol ?? clientProtocol)
-  const open = new Map<FramedStream, Session>()
+  const open = new Set<Session>()
   /** Also those that have ended while their frames are still handled, or a client could queue any number of them. */
   const counted = new Set<Session>()
 
@@ -89,7 +80,7 @@ export async function createSessionServer(options: SessionServerOptions): Promis
         return handled
       },
       onEnd(end, error) {
-        open.delete(stream)
+        open.delete(session)
         release()
         host.log({ kind: 'session_closed', peerId, reason: error?.message ?? end })
         if (isPeersFault(end) || end === 'handler') {
@@ -102,20 +93,8 @@ export async function createSessionServer(options: SessionServerOptions): Promis
         handlers?.onClose?.(end)
       },
     })
-    const session: Session = {
-      peerId,
-      role,
-      get isOpen() {
-        return stream.isOpen
-      },
-      get bufferedBytes() {
-        return stream.bufferedBytes
-      },
-      send: frame => stream.send(frame),
-      drained: () => stream.drained(),
-      close: () => stream.close(),
-    }
-    open.set(stream, session)
+    const session: Session = Object.assign(stream, { peerId, role })
+    open.add(session)
     counted.add(session)
     host.log({ kind: 'session_opened', peerId, role })
     handlers = options.onSession(session)
@@ -125,7 +104,7 @@ export async function createSessionServer(options: SessionServerOptions): Promis
     sessions: () => [...open.values()],
     async stop() {
       await host.unhandle(protocol)
-      await Promise.all([...open.keys()].map(stream => stream.close()))
+      await Promise.all([...open].map(session => session.close()))
     },
   }
 }
