@@ -305,7 +305,7 @@ interface WithAddressManager {
 /** Creates a host, which neither listens nor dials until `start`. Throws `bad_config` for an invalid address. */
 export async function createHost(options: HostOptions): Promise<Host> {
   const log = options.log ?? (() => {})
-  const score = createPeerScore({ now: options.now ?? (() => performance.now()) })
+  const score = createPeerScore(options.now ?? (() => performance.now()))
   const roleOf = (peerId: string): PeerRole | undefined =>
     score.isRefused(peerId) ? undefined : options.isAdmitted(peerId)
   const isRefused = (peerId: PeerId): boolean => {

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { networkLimits } from './limits.ts'
 import { createPeerScore } from './score.ts'
 
 function scoreAt(clock: { now: number }) {
-  return createPeerScore({ now: () => clock.now, threshold: 100, halfLifeMs: 1_000, cooldownMs: 500, peersMax: 2 })
+  return createPeerScore(() => clock.now)
 }
 
 describe('peer score', () => {
@@ -13,7 +14,7 @@ describe('peer score', () => {
     expect(score.isRefused('a')).toBe(false)
     expect(score.penalize('a', 40)).toBe('disconnect')
     expect(score.isRefused('a')).toBe(true)
-    clock.now = 500
+    clock.now = networkLimits.penaltyCooldownMs
     expect(score.isRefused('a')).toBe(false)
   })
 
@@ -21,7 +22,7 @@ describe('peer score', () => {
     const clock = { now: 0 }
     const score = scoreAt(clock)
     score.penalize('a', 80)
-    clock.now = 2_000
+    clock.now = 2 * networkLimits.penaltyHalfLifeMs
     expect(score.points('a')).toBeCloseTo(20)
     expect(score.penalize('a', 79)).toBe('tolerated')
   })
@@ -30,14 +31,15 @@ describe('peer score', () => {
     const clock = { now: 0 }
     const score = scoreAt(clock)
     score.penalize('a', 100)
-    clock.now = 500
-    expect(score.penalize('a', 65)).toBe('disconnect')
+    clock.now = networkLimits.penaltyCooldownMs
+    expect(score.penalize('a', 56)).toBe('disconnect')
   })
 
   it('remembers a bounded number of peers', () => {
     const score = scoreAt({ now: 0 })
-    for (const peer of ['a', 'b', 'c']) score.penalize(peer, 10)
-    expect(score.points('a')).toBe(0)
-    expect(score.points('c')).toBe(10)
+    for (let peer = 0; peer <= networkLimits.penaltyPeers; peer++) score.penalize(String(peer), 10)
+    expect(score.points('0')).toBe(0)
+    expect(score.points('1')).toBe(10)
+    expect(score.points(String(networkLimits.penaltyPeers))).toBe(10)
   })
 })

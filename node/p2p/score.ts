@@ -1,17 +1,8 @@
 // Misbehaviour of each peer, as points that halve over time. Above the threshold, a peer is disconnected and refused
 // for a while, never forever.
 
+import { createLru } from '../lru.ts'
 import { networkLimits } from './limits.ts'
-
-export interface PeerScoreOptions {
-  /** Monotonic milliseconds. */
-  now: () => number
-  threshold?: number
-  halfLifeMs?: number
-  cooldownMs?: number
-  /** Peers to remember; beyond that, the one whose last penalty is oldest is dropped. */
-  peersMax?: number
-}
 
 export interface PeerScore {
   /** Adds points and returns whether to disconnect the peer. */
@@ -28,41 +19,35 @@ interface Entry {
   refusedUntil: number
 }
 
-/** Creates the scores for one host; uses no timer. */
-export function createPeerScore(options: PeerScoreOptions): PeerScore {
-  const { now, threshold = networkLimits.penaltyThreshold, halfLifeMs = networkLimits.penaltyHalfLifeMs } = options
-  const { cooldownMs = networkLimits.penaltyCooldownMs, peersMax = networkLimits.penaltyPeers } = options
-  const entries = new Map<string, Entry>()
+/** Creates the scores for one host; uses no timer. `now` returns monotonic milliseconds. */
+export function createPeerScore(now: () => number): PeerScore {
+  const { penaltyThreshold, penaltyHalfLifeMs, penaltyCooldownMs, penaltyPeers } = networkLimits
+  // read with `peek`, so that the peer whose last penalty is oldest is dropped first
+  const entries = createLru<string, Entry>(penaltyPeers)
 
-  const decayed = (entry: Entry): number => entry.points * 0.5 ** ((now() - entry.at) / halfLifeMs)
+  const decayed = (entry: Entry): number => entry.points * 0.5 ** ((now() - entry.at) / penaltyHalfLifeMs)
 
   return {
     penalize(peerId, points) {
-      const known = entries.get(peerId)
+      const known = entries.peek(peerId)
       const entry: Entry = {
         points: (known === undefined ? 0 : decayed(known)) + points,
         at: now(),
         refusedUntil: known?.refusedUntil ?? 0,
       }
-      // deleting first keeps the map in order of the last penalty
-      entries.delete(peerId)
       entries.set(peerId, entry)
-      if (entries.size > peersMax) {
-        const oldest = entries.keys().next()
-        if (oldest.done !== true) entries.delete(oldest.value)
-      }
-      if (entry.points < threshold) return 'tolerated'
-      entry.refusedUntil = now() + cooldownMs
+      if (entry.points < penaltyThreshold) return 'tolerated'
+      entry.refusedUntil = now() + penaltyCooldownMs
       // keeps half of the threshold, so that a peer that continues is disconnected sooner
-      entry.points = threshold / 2
+      entry.points = penaltyThreshold / 2
       return 'disconnect'
     },
     isRefused(peerId) {
-      const entry = entries.get(peerId)
+      const entry = entries.peek(peerId)
       return entry !== undefined && now() < entry.refusedUntil
     },
     points(peerId) {
-      const entry = entries.get(peerId)
+      const entry = entries.peek(peerId)
       return entry === undefined ? 0 : decayed(entry)
     },
   }
