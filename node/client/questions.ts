@@ -2,8 +2,7 @@
 import type { Digest } from '../../proto/hash.ts'
 import type { RecordKind } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../proto/wire/client-messages.ts'
-import { nextPause, Question, type RequestContext } from './requests.ts'
-import { clientSettings } from './settings.ts'
+import { createRetryBackoff, Question, type RequestContext } from './requests.ts'
 import type { SequenceHead, VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
 
@@ -90,8 +89,8 @@ export interface ReportedHeads {
 export class HeadQuestion extends Question<ReportedHeads> {
   readonly #frame: Uint8Array
   readonly #heads = new Map<number, SequenceHead>()
-  #attempt = 0
-  #askAgainAt = Number.POSITIVE_INFINITY
+  readonly #backoff = createRetryBackoff(this.context)
+  #askAgainAt: number | undefined
 
   constructor(
     id: number,
@@ -110,7 +109,7 @@ export class HeadQuestion extends Question<ReportedHeads> {
     if (frame.type === 'sequenceHead') {
       this.#heads.set(link.index, { number: frame.number, digest: frame.digest })
       this.#trySettle(this.context.now())
-    } else if (this.#askAgainAt === Number.POSITIVE_INFINITY) {
+    } else {
       this.#askAgain(this.context.now())
     }
   }
@@ -127,16 +126,14 @@ export class HeadQuestion extends Question<ReportedHeads> {
     if (confirmed) {
       const claimed = heads.filter(({ number }) => number > confirmed.number)
       this.settle({ confirmed, claimed: claimed.sort((a, b) => b.number - a.number) })
-    } else if (this.#askAgainAt === Number.POSITIVE_INFINITY) {
+    } else {
       // the answers differ while a block becomes final, but not a moment later
       this.#askAgain(now)
     }
   }
 
   #askAgain(now: number): void {
-    const { retryFirstMs, retryCapMs } = clientSettings
-    this.#askAgainAt = now + nextPause(this.#attempt, retryFirstMs, retryCapMs, this.context.random)
-    this.#attempt += 1
+    this.#askAgainAt ??= now + this.#backoff.next()
   }
 
   override down(link: ValidatorLink): void {
@@ -144,8 +141,8 @@ export class HeadQuestion extends Question<ReportedHeads> {
   }
 
   override tick(now: number): void {
-    if (now >= this.#askAgainAt) {
-      this.#askAgainAt = Number.POSITIVE_INFINITY
+    if (this.#askAgainAt !== undefined && now >= this.#askAgainAt) {
+      this.#askAgainAt = undefined
       // earlier answers stay until they are replaced, or a liar could have those of honest validators forgotten
       for (const link of this.context.links()) this.begin(link)
     } else {

@@ -2,6 +2,7 @@
 // again at each that connects later, until it is settled.
 import type { Digest } from '../../proto/hash.ts'
 import type { ClientFrame, RecordAnswer } from '../../proto/wire/client-messages.ts'
+import { type Backoff, createBackoff } from '../p2p/backoff.ts'
 import { withResolvers } from '../with-resolvers.ts'
 import { clientSettings } from './settings.ts'
 import type { VerifiedAnswer } from './types.ts'
@@ -57,15 +58,15 @@ const passing = new Set([
 
 export const mayPass = (code: string): boolean => passing.has(code)
 
-/** Returns the next capped exponential pause, reduced at random by up to half. */
-export function nextPause(attempt: number, firstMs: number, capMs: number, random: () => number): number {
-  return Math.min(capMs, firstMs * 2 ** Math.min(attempt, 20)) * (0.5 + 0.5 * random())
+/** Creates the pauses before a validator is asked again. */
+export function createRetryBackoff({ random }: RequestContext): Backoff {
+  return createBackoff({ firstMs: clientSettings.retryFirstMs, capMs: clientSettings.retryCapMs, random })
 }
 
 /** Validators that could not answer now, and when to ask each again. */
 export class Retries {
   readonly #context: RequestContext
-  readonly #pauses = new Map<ValidatorLink, { attempt: number; at: number | undefined }>()
+  readonly #pauses = new Map<ValidatorLink, { backoff: Backoff; at: number | undefined }>()
 
   constructor(context: RequestContext) {
     this.#context = context
@@ -73,10 +74,8 @@ export class Retries {
 
   /** @param afterMs when it said that it can be asked again */
   later(link: ValidatorLink, afterMs = 0): void {
-    const attempt = this.#pauses.get(link)?.attempt ?? 0
-    const { retryFirstMs, retryCapMs } = clientSettings
-    const pause = nextPause(attempt, retryFirstMs, retryCapMs, this.#context.random)
-    this.#pauses.set(link, { attempt: attempt + 1, at: this.#context.now() + afterMs + pause })
+    const backoff = this.#pauses.get(link)?.backoff ?? createRetryBackoff(this.#context)
+    this.#pauses.set(link, { backoff, at: this.#context.now() + afterMs + backoff.next() })
   }
 
   /** Forgets a validator that disconnected; the request restarts when it is back. */

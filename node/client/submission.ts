@@ -6,7 +6,8 @@ import type { SigningKey } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { type SignedRecord, shareSignature } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../proto/wire/client-messages.ts'
-import { areOverdue, mayPass, nextPause, Question, type RequestContext } from './requests.ts'
+import { type Backoff, createBackoff } from '../p2p/backoff.ts'
+import { areOverdue, mayPass, Question, type RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
 import type { VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
@@ -19,13 +20,16 @@ export class Submission extends Question<VerifiedAnswer> {
   /** Who was asked for the answer, and since when. */
   readonly #asked = new Map<ValidatorLink, number>()
   readonly #refusals = new Map<number, MupibError>()
-  #repeats = 0
+  /** The pauses after the first, which is fixed. */
+  readonly #repeats: Backoff
   #repeatAt: number
 
   constructor(id: number, record: SignedRecord, context: RequestContext) {
     super(id, context)
     this.record = record
-    this.#repeatAt = context.now() + clientSettings.repeatFirstMs
+    const { repeatFirstMs, repeatCapMs } = clientSettings
+    this.#repeatAt = context.now() + repeatFirstMs
+    this.#repeats = createBackoff({ firstMs: 2 * repeatFirstMs, capMs: repeatCapMs, random: context.random })
   }
 
   begin(link: ValidatorLink): void {
@@ -107,15 +111,13 @@ export class Submission extends Question<VerifiedAnswer> {
   }
 
   override tick(now: number): void {
-    const { repeatFirstMs, repeatCapMs } = clientSettings
     if (areOverdue(this.#asked, now)) {
       for (const link of this.#asked.keys()) link.isLate = true
       this.#askOthers()
     }
     super.tick(now)
     if (now < this.#repeatAt) return
-    this.#repeats += 1
-    this.#repeatAt = now + nextPause(this.#repeats, repeatFirstMs, repeatCapMs, this.context.random)
+    this.#repeatAt = now + this.#repeats.next()
     for (const link of this.retries.ready()) this.#ask(link)
   }
 }
