@@ -5,7 +5,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { corruptFile } from './errors.ts'
-import { LogDamage, scanLog } from './leveldb-log.ts'
+import { scanLog } from './leveldb-log.ts'
 import { verifyTable } from './leveldb-table.ts'
 import { valueLogName } from './value-log.ts'
 import { VarintReader } from './varint.ts'
@@ -81,7 +81,7 @@ async function readManifest(location: string): Promise<Manifest> {
   })
   const tables = new Map<number, number>()
   let logNumber: number | undefined
-  scanFile(name, bytes, record => {
+  scanLog(name, bytes, record => {
     const edit = readVersionEdit(name, record)
     logNumber = edit.logNumber ?? logNumber
     for (const number of edit.deleted) tables.delete(number)
@@ -137,20 +137,8 @@ async function verifyLogs(location: string, names: ReadonlySet<string>, logNumbe
     const bytes = await readFile(join(location, file))
     // Nothing is written after a log that ends inside a record, except an empty log by a failed start.
     if (torn !== undefined && bytes.length > 0) throw corruptFile(torn.file, torn.offset, 'a record without its end')
-    const { tornAt } = scanFile(file, bytes)
+    const tornAt = scanLog(file, bytes)
     if (tornAt !== undefined) torn = { file, offset: tornAt }
   }
   return torn !== undefined
-}
-
-function scanFile(
-  file: string,
-  bytes: Uint8Array,
-  onRecord?: (record: Uint8Array) => void,
-): ReturnType<typeof scanLog> {
-  try {
-    return scanLog(bytes, onRecord)
-  } catch (error) {
-    throw error instanceof LogDamage ? corruptFile(file, error.offset, error.message) : error
-  }
 }

@@ -2,7 +2,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { crc32c, unmaskCrc32c } from './crc32c.ts'
-import { LogDamage, scanLog } from './leveldb-log.ts'
+import { CorruptionError } from './errors.ts'
+import { scanLog } from './leveldb-log.ts'
 
 /** LevelDB's log writer (db/log_writer.cc). */
 function writeLog(records: readonly Uint8Array[]): Buffer {
@@ -43,7 +44,7 @@ const recordOf = (length: number, seed: number): Buffer => {
 
 const scanned = (bytes: Uint8Array): { found: Uint8Array[]; tornAt: number | undefined } => {
   const found: Uint8Array[] = []
-  const { tornAt } = scanLog(bytes, record => found.push(record))
+  const tornAt = scanLog('000003.log', bytes, record => found.push(record))
   return { found, tornAt }
 }
 
@@ -104,7 +105,7 @@ describe('what a power loss leaves and what it cannot leave', () => {
       if (!interesting(at)) continue
       const flipped = Buffer.from(log)
       flipped[at]! ^= 1 << (at % 8)
-      expect(() => scanLog(flipped)).toThrow(LogDamage)
+      expect(() => scanLog('000003.log', flipped)).toThrow(CorruptionError)
     }
   })
 
@@ -114,7 +115,7 @@ describe('what a power loss leaves and what it cannot leave', () => {
       if (length === lengths.at(-1)) continue
       const wrong = Buffer.from(log)
       wrong.writeUInt16LE(length, header + 4)
-      expect(() => scanLog(wrong)).toThrow(LogDamage)
+      expect(() => scanLog('000003.log', wrong)).toThrow(CorruptionError)
     }
   })
 
@@ -124,13 +125,13 @@ describe('what a power loss leaves and what it cannot leave', () => {
       long.subarray(32_768),
       Buffer.concat([long.subarray(0, 98_304), writeLog([recordOf(5, 3)])]),
     ]) {
-      expect(() => scanLog(without)).toThrow(LogDamage)
+      expect(() => scanLog('000003.log', without)).toThrow(CorruptionError)
     }
     const zeroed = Buffer.from(long)
     zeroed.fill(0, 1000, 1100)
-    expect(() => scanLog(zeroed)).toThrow(LogDamage)
+    expect(() => scanLog('000003.log', zeroed)).toThrow(CorruptionError)
     zeroed.fill(0, 32_768, 65_536)
-    expect(() => scanLog(zeroed)).toThrow(LogDamage)
+    expect(() => scanLog('000003.log', zeroed)).toThrow(CorruptionError)
   })
 })
 

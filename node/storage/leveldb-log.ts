@@ -2,6 +2,7 @@
 // byte. LevelDB itself silently drops damaged records of a write-ahead log; here, only what a power loss leaves
 // behind is accepted.
 import { crc32c, prefixWithCrc32c, unmaskCrc32c } from './crc32c.ts'
+import { corruptFile } from './errors.ts'
 
 const blockBytes = 32_768
 const headerBytes = 7
@@ -12,23 +13,6 @@ const fullType = 1
 const firstType = 2
 const middleType = 3
 const lastType = 4
-
-/** The contents of a log file, and where its last record breaks off, if it does. */
-export interface LogScan {
-  /** Offset of an incomplete last record (from a power loss while it was written), or undefined. */
-  readonly tornAt: number | undefined
-}
-
-/** A complete record is damaged. */
-export class LogDamage extends Error {
-  readonly offset: number
-
-  constructor(offset: number, reason: string) {
-    super(reason)
-    this.name = 'LogDamage'
-    this.offset = offset
-  }
-}
 
 /** Returns the offset from which a file is zero to its end. */
 function zerosFrom(bytes: Uint8Array): number {
@@ -41,9 +25,10 @@ function zerosFrom(bytes: Uint8Array): number {
  * Verifies a whole log file. Accepts at its end a record that was cut short or, because some file systems do this
  * after a power loss, zeros in place of the last record's bytes.
  * @param onRecord receives each complete record
- * @throws LogDamage at the first byte that neither LevelDB nor a power loss can have left there
+ * @returns the offset of an incomplete last record (from a power loss while it was written), if there is one
+ * @throws CorruptionError at the first byte that neither LevelDB nor a power loss can have left there
  */
-export function scanLog(bytes: Uint8Array, onRecord?: (record: Uint8Array) => void): LogScan {
+export function scanLog(file: string, bytes: Uint8Array, onRecord?: (record: Uint8Array) => void): number | undefined {
   const size = bytes.length
   let fragments: Uint8Array[] | undefined
   let recordStart = 0
@@ -54,17 +39,17 @@ export function scanLog(bytes: Uint8Array, onRecord?: (record: Uint8Array) => vo
     if (blockLeft < headerBytes) {
       const end = Math.min(offset + blockLeft, size)
       for (; offset < end; offset++) {
-        if (bytes[offset] !== 0) throw new LogDamage(offset, 'the filling at the end of a block is not zero')
+        if (bytes[offset] !== 0) throw corruptFile(file, offset, 'the filling at the end of a block is not zero')
       }
       continue
     }
     if (fragments === undefined) recordStart = offset
-    const fragment = readFragment(bytes, offset, blockLeft)
-    if (fragment === undefined) return { tornAt: recordStart }
+    const fragment = readFragment(file, bytes, offset, blockLeft)
+    if (fragment === undefined) return recordStart
     const { type, payload } = fragment
     const opens = type === fullType || type === firstType
     if (opens === (fragments !== undefined)) {
-      throw new LogDamage(offset, opens ? 'a record without its end' : 'a record without its beginning')
+      throw corruptFile(file, offset, opens ? 'a record without its end' : 'a record without its beginning')
     }
     if (type === fullType) onRecord?.(payload)
     else if (type === firstType) fragments = [payload]
@@ -75,11 +60,12 @@ export function scanLog(bytes: Uint8Array, onRecord?: (record: Uint8Array) => vo
     }
     offset += headerBytes + payload.length
   }
-  return { tornAt: fragments === undefined ? undefined : recordStart }
+  return fragments === undefined ? undefined : recordStart
 }
 
-/** Returns one physical record, or undefined if the file ends inside it. Throws LogDamage. */
+/** Returns one physical record, or undefined if the file ends inside it. Throws CorruptionError. */
 function readFragment(
+  file: string,
   bytes: Uint8Array,
   offset: number,
   blockLeft: number,
@@ -96,7 +82,7 @@ function readFragment(
   const damage = (reason: string): undefined => {
     const zeros = zerosFrom(bytes)
     if (zeros < end && size - zeros >= zeroTailBytes) return undefined
-    throw new LogDamage(offset, reason)
+    throw corruptFile(file, offset, reason)
   }
 
   if (headerBytes + length > blockLeft) return damage('a record longer than its block')
