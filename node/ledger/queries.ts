@@ -3,13 +3,15 @@
 import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import type { RecordKind, Role, SignedRecord } from '../../proto/records.ts'
+import type { RecordKind, SignedRecord } from '../../proto/records.ts'
 import { sequenceOf, signingRoles } from './admission.ts'
 import { OpenPublication } from './publications.ts'
 import {
+  type CertificateRow,
   certificateRow,
   getRow,
   ledgerRow,
+  type MemberRow,
   memberRow,
   type PublicationRow,
   publicationRow,
@@ -49,21 +51,11 @@ export function tokenHistory(
   }
 }
 
-export interface KnownCertificate {
+export interface KnownCertificate extends CertificateRow {
   readonly fingerprint: Digest
-  readonly publicKey: Uint8Array
-  readonly notBefore: number
-  readonly notAfter: number
-  /** Heights from which it is known and dead; 0 for genesis and for never. */
-  readonly knownFrom: number
-  readonly deadFrom: number
 }
 
-export interface KnownMember {
-  readonly name: string
-  readonly role: Role
-  readonly tokenValue: bigint
-  readonly endedFrom: number
+export interface KnownMember extends Omit<MemberRow, 'certificates'> {
   readonly certificates: readonly KnownCertificate[]
 }
 
@@ -71,17 +63,12 @@ export interface KnownMember {
 export function listMembers(state: StateReader): KnownMember[] {
   const count = getRow(state, ledgerRow)?.members ?? 0
   return Array.from({ length: count }, (_, number) => {
-    const { name, role, tokenValue, endedFrom, certificates } = getRow(state, memberRow, number)!
-    return {
-      name,
-      role,
-      tokenValue,
-      endedFrom,
-      certificates: certificates.map(fingerprint => {
-        const { publicKey, notBefore, notAfter, knownFrom, deadFrom } = getRow(state, certificateRow, fingerprint)!
-        return { fingerprint, publicKey, notBefore, notAfter, knownFrom, deadFrom }
-      }),
-    }
+    const member = getRow(state, memberRow, number)!
+    const certificates = member.certificates.map(fingerprint => ({
+      fingerprint,
+      ...getRow(state, certificateRow, fingerprint)!,
+    }))
+    return { ...member, certificates }
   })
 }
 
