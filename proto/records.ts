@@ -60,6 +60,12 @@ export interface Membership extends Heading {
   readonly tokenValue: bigint
 }
 
+/** The last record of a sequence; number 0 and zeros if there is none. */
+export interface SequenceHead {
+  readonly number: number
+  readonly digest: Digest
+}
+
 /** What the ledger needs to know about a certificate. Times in milliseconds. */
 export interface CertificateFacts {
   readonly fingerprint: Digest

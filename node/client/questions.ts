@@ -1,9 +1,9 @@
 // Questions to all validators. If no proof can settle them, f+1 equal answers do.
 import type { Digest } from '../../proto/hash.ts'
-import type { RecordKind } from '../../proto/records.ts'
+import type { RecordKind, SequenceHead } from '../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../proto/wire/client-messages.ts'
 import { createRetryBackoff, Question, type RequestContext } from './requests.ts'
-import type { SequenceHead, VerifiedAnswer } from './types.ts'
+import type { VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
 
 /** Asks what happened to a record: a verified answer from anybody settles it, or "not decided" from f+1. */

@@ -1,6 +1,6 @@
 // The interface through which banks, auditors and the authority use the ledger.
 import type { Digest } from '../../proto/hash.ts'
-import type { RecordKind, SignedRecord } from '../../proto/records.ts'
+import type { RecordKind, SequenceHead, SignedRecord } from '../../proto/records.ts'
 import type { RecordVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import type { RecordAnswer } from '../../proto/wire/client-messages.ts'
 
@@ -23,12 +23,6 @@ export interface FollowedBatch {
   readonly height: number
   /** By height; may be empty. No proof fixes the order within a block, so a validator can change it. */
   readonly answers: readonly VerifiedAnswer[]
-}
-
-/** The last record of a sequence, as validators report it; number 0 and zeros if there is none. */
-export interface SequenceHead {
-  readonly number: number
-  readonly digest: Digest
 }
 
 export interface ValidatorConnection {

@@ -9,20 +9,18 @@
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { assert } from '../../proto/errors.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
-import { isUnnumbered, type LedgerRecord, type RecordKind, type Role, type SignedRecord } from '../../proto/records.ts'
+import {
+  isUnnumbered,
+  type LedgerRecord,
+  type RecordKind,
+  type Role,
+  type SequenceHead,
+  type SignedRecord,
+} from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import { closeRefusal, openRefusal } from './channels.ts'
 import { isAlive, type Moment, membershipRefusal, revocationRefusal, type Signer, signerOf } from './members.ts'
-import {
-  getRow,
-  ledgerRow,
-  type Place,
-  recordRow,
-  refusedRow,
-  type Sequence,
-  type SequenceHead,
-  sequenceRow,
-} from './rows.ts'
+import { getRow, ledgerRow, type Place, recordRow, refusedRow, type Sequence, sequenceRow } from './rows.ts'
 import type { StateReader } from './state.ts'
 
 /** Two different records by one signer under one number: the first was decided, the second is refused. */

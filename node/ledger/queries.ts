@@ -3,7 +3,7 @@
 import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import type { RecordKind, SignedRecord } from '../../proto/records.ts'
+import type { RecordKind, SequenceHead, SignedRecord } from '../../proto/records.ts'
 import { sequenceOf, signingRoles } from './admission.ts'
 import { OpenPublication } from './publications.ts'
 import {
@@ -16,7 +16,6 @@ import {
   type PublicationRow,
   publicationRow,
   type Sequence,
-  type SequenceHead,
   type SignedUse,
   segmentTokens,
   sequenceRow,

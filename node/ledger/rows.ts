@@ -14,6 +14,7 @@ import {
   recordKinds,
   roles,
   roundings,
+  type SequenceHead,
   type TrustModel,
   type TrustTerms,
   trustModels,
@@ -238,11 +239,6 @@ export interface Sequence {
 function writeSequence(writer: Writer, sequence: Sequence): Writer {
   writer.u8(recordKinds[sequence.kind]).u16(sequence.member)
   return sequence.part ? writer.fixed(sequence.part, 32) : writer
-}
-
-export interface SequenceHead {
-  readonly number: number
-  readonly digest: Digest
 }
 
 export const sequenceRow: Row<[Sequence], SequenceHead> = {

@@ -2,13 +2,13 @@ import { describe, expect, it, vi } from 'vitest'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
-import { type RecordKind, type SignedRecord, signRecord } from '../../proto/records.ts'
+import { type RecordKind, type SequenceHead, type SignedRecord, signRecord } from '../../proto/records.ts'
 import { spend, World } from '../testing/ledger-state.ts'
-import { type Head, Mempool } from './mempool.ts'
+import { Mempool } from './mempool.ts'
 import type { ProposalLimits } from './selection.ts'
 
 const key = signingKeyFromSeed(randomSeed())
-const start: Head = { number: 0, digest: zeroDigest }
+const start: SequenceHead = { number: 0, digest: zeroDigest }
 const roomy: ProposalLimits = {
   records: 100,
   bytes: limits.proposalBytes,

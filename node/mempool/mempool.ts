@@ -2,19 +2,13 @@
 // and 2). Pure: no clock, no I/O. Records were checked before they came here.
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import { channelChecks, type SignedRecord } from '../../proto/records.ts'
+import { channelChecks, type SequenceHead, type SignedRecord } from '../../proto/records.ts'
 import { type ChainView, type ProposalLimits, Selection, weightOf } from './selection.ts'
-
-/** The last decided record of a member's sequence. */
-export interface Head {
-  readonly number: number
-  readonly digest: Digest
-}
 
 /** The sequence of a record. */
 export interface RecordSequence {
   readonly name: string
-  readonly head: Head
+  readonly head: SequenceHead
 }
 
 /** A pending record with its sequence. */
@@ -219,7 +213,7 @@ export class Mempool {
    * Returns records of a sequence that have become work, given its last record in the final state: numbers up to that
    * one's + 1, then every consecutive successor. A used number is work too, because it gets a certified refusal.
    */
-  newlyReady(sequence: string, head: Head): Digest[] {
+  newlyReady(sequence: string, head: SequenceHead): Digest[] {
     const numbers = this.#sequences.get(sequence)
     if (!numbers) return []
     const fresh: Digest[] = []
@@ -269,7 +263,7 @@ export class Mempool {
    * because a predecessor is missing. Records due a refusal stay. Without this, leaders would keep proposing and find
    * nothing to propose.
    */
-  noLongerReady(sequence: string, head: Head, isOwed: (held: Held) => boolean): Digest[] {
+  noLongerReady(sequence: string, head: SequenceHead, isOwed: (held: Held) => boolean): Digest[] {
     const numbers = this.#sequences.get(sequence)
     if (!numbers) return []
     let unbroken = head.number + 1

@@ -1,14 +1,21 @@
 // Chooses the records of one proposal (rule 2): every sequence in order, within the limits of a block. Pure.
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import { countedBytes, hasPayments, packedPayments, recordKinds, type SignedRecord } from '../../proto/records.ts'
+import {
+  countedBytes,
+  hasPayments,
+  packedPayments,
+  recordKinds,
+  type SequenceHead,
+  type SignedRecord,
+} from '../../proto/records.ts'
 import type { BlockLimits } from '../ledger/execute.ts'
 import { segmentTokens } from '../ledger/rows.ts'
-import type { Head, Held } from './mempool.ts'
+import type { Held } from './mempool.ts'
 
 /** What choosing needs to know about the parent's state and the unfinalized blocks below. */
 export interface ChainView {
-  headOf(held: Held): Head
+  headOf(held: Held): SequenceHead
   isInChain(digest: Digest): boolean
   /** Returns whether a record that does not follow its sequence would be refused rather than wait for a predecessor. */
   isRefused(held: Held): boolean
@@ -53,7 +60,7 @@ export class Selection {
   readonly #chosen = new Map<Digest, Held>()
   /** Of the chosen records, by `numberName`. */
   readonly #numbers = new Set<string>()
-  readonly #planned = new Map<string, Head>()
+  readonly #planned = new Map<string, SequenceHead>()
   /** What comes next in each sequence. A client may hold thousands of rivals for one number. */
   readonly #successors = new Map<string, Held | undefined>()
   readonly #perClient = new Map<Digest, number>()
@@ -94,7 +101,7 @@ export class Selection {
     return this.#chosen.has(digest) || this.#chain.isInChain(digest)
   }
 
-  #headNow(held: Held): Head {
+  #headNow(held: Held): SequenceHead {
     const planned = this.#planned.get(held.sequence)
     if (planned) return planned
     const head = this.#chain.headOf(held)
@@ -136,7 +143,7 @@ export class Selection {
     return previous?.signed.record.number === record.number - 1 && previous.sequence === sequence
   }
 
-  #successor(sequence: string, head: Head): Held | undefined {
+  #successor(sequence: string, head: SequenceHead): Held | undefined {
     if (this.#successors.has(sequence)) return this.#successors.get(sequence)
     const digests = this.#sequences.get(sequence)?.get(head.number + 1) ?? []
     const following = digests.filter(digest => !this.#isTaken(digest)).map(digest => this.#held.get(digest)!)
