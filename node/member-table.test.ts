@@ -2,9 +2,9 @@ import { expect, it } from 'vitest'
 import { zeroDigest } from '../proto/hash.ts'
 import type { Membership } from '../proto/records.ts'
 import { digestOfName, testGenesis } from '../proto/testing/fixtures.ts'
-import { MapDraft } from './ledger/map-draft.ts'
 import { applyMembership, initialState, isAlive, membershipRefusal, signerOf } from './ledger/members.ts'
 import { MemberTable } from './member-table.ts'
+import { MapDraft } from './testing/map-draft.ts'
 
 it('a member may connect while any certificate of its key is valid', async () => {
   const genesis = await testGenesis(4)

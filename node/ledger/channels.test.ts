@@ -5,11 +5,11 @@ import type { SignedRecord } from '../../proto/records.ts'
 import { settleClaim, type TestChannel } from '../../proto/testing/channel.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
 import { certificateOf, keyOf, network, startTime, World } from '../testing/ledger-state.ts'
+import { MapDraft } from '../testing/map-draft.ts'
 import { admission } from './admission.ts'
 import { channelOf } from './channels.ts'
 import { blockLimits, executeBlock } from './execute.ts'
 import { checkForm } from './form.ts'
-import { MapDraft } from './map-draft.ts'
 import { statePrefixes } from './rows.ts'
 
 /** Runs a record alone in a block with this time; returns the result. */

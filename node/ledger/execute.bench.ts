@@ -3,8 +3,8 @@
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { decodeRecord, type SignedRecord } from '../../proto/records.ts'
 import { type HeldToken, spend, World } from '../testing/ledger-state.ts'
+import { MapDraft } from '../testing/map-draft.ts'
 import { executeBlock } from './execute.ts'
-import { MapDraft } from './map-draft.ts'
 
 const userCount = 20
 const paymentTokens = 5

@@ -20,10 +20,10 @@ import {
   userTrust,
   World,
 } from '../testing/ledger-state.ts'
+import { MapDraft } from '../testing/map-draft.ts'
 import { admission } from './admission.ts'
 import { blockLimits, executeBlock } from './execute.ts'
 import { checkForm } from './form.ts'
-import { MapDraft } from './map-draft.ts'
 import { signerKey } from './members.ts'
 import { headOf, listMembers, sequenceOfRecord, sequenceOfSigner, tokenHistory } from './queries.ts'
 import { getRow, ledgerRow, memberRow, putRow, statePrefixes } from './rows.ts'

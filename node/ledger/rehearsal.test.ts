@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { SignedRecord } from '../../proto/records.ts'
 import { alter, issue, keyOf, spend, startTime, World } from '../testing/ledger-state.ts'
+import { MapDraft } from '../testing/map-draft.ts'
 import { blockLimits, executeBlock } from './execute.ts'
-import { MapDraft } from './map-draft.ts'
 import { Rehearsal } from './rehearsal.ts'
 
 function start() {

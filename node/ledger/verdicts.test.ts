@@ -18,8 +18,8 @@ import {
   tokenValue,
   World,
 } from '../testing/ledger-state.ts'
+import { MapDraft } from '../testing/map-draft.ts'
 import { blockLimits } from './execute.ts'
-import { MapDraft } from './map-draft.ts'
 import { isLastingRow, segmentKey } from './rows.ts'
 
 const valid = '11 valid consumed'

@@ -30,11 +30,11 @@ import {
 } from '../../proto/wire/client-messages.ts'
 import { examine } from '../ledger/admission.ts'
 import { executeBlock } from '../ledger/execute.ts'
-import { MapDraft } from '../ledger/map-draft.ts'
 import { initialState } from '../ledger/members.ts'
 import { headOf, sequenceOfSigner } from '../ledger/queries.ts'
 import { createHost, type Host, type PeerRole, publicKeyFromPeerId } from '../p2p/host.ts'
 import { createSessionServer, type Session, type SessionServer } from '../p2p/sessions.ts'
+import { MapDraft } from './map-draft.ts'
 
 /** Seed of `keyOf(name)` in proto/testing/fixtures.ts. */
 export const seedOfName = (name: string): Uint8Array => bytesOfHex(sha256Hex(Buffer.from(name)))

@@ -39,10 +39,10 @@ import {
 } from '../../proto/verdict.ts'
 import { type BlockLimits, blockLimits, type Executed, executeBlock } from '../ledger/execute.ts'
 import { type LooseToken, layOutTokens } from '../ledger/form.ts'
-import { MapDraft } from '../ledger/map-draft.ts'
 import { initialState } from '../ledger/members.ts'
 import { getRow, nameRow, termsRow, type UserRow, userRow } from '../ledger/rows.ts'
 import type { StateReader } from '../ledger/state.ts'
+import { MapDraft } from './map-draft.ts'
 
 export const network: Digest = digestOf('genesis', Buffer.from('a network for tests'))
 const networkBytes = Buffer.from(network, 'hex')
