@@ -8,13 +8,13 @@ import { eventually } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
 import { groupDigest, TokenHasher, verifyToken } from '../../proto/token.ts'
-import { OwnRecordStore } from '../shared/own-record-store.ts'
 import { actorPrefixes } from '../shared/store-keys.ts'
 import { openAccount } from '../testing/bank.ts'
 import { altered, keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import { Bank } from './bank.ts'
 import { openBankHome } from './home.ts'
+import { OwnRecordStore } from './own-record-store.ts'
 
 const toClose: { close(): Promise<void> }[] = []
 

@@ -44,7 +44,7 @@ export const bankBugs: readonly PlantedBug[] = [
       '    if (BUG) this.#records.submitNow(record)\n    await this.#context.write([\n      store.putPublication',
     ),
     change(
-      'cli/shared/own-records.ts',
+      'cli/bank/own-records.ts',
       '  sequence(kind: K)',
       '  submitNow(record) { this.#parts.client.submit(record).catch(() => {}) }\n  sequence(kind: K)',
     ),
@@ -106,7 +106,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'bank-goes-on-behind',
     'a bank goes on with an old store after the ledger has refused a number as used',
     change(
-      'cli/shared/own-records.ts',
+      'cli/bank/own-records.ts',
       "if (refused.refusal === 'number_used')",
       "if (refused.refusal === 'number_used' && !BUG)",
     ),

@@ -3,7 +3,7 @@ import { bug, bugInLoss, bugInLossOf, change, type PlantedBug } from './change.t
 
 const memo = 'node/ledger/signature-memo.ts'
 const restored = 'cli/wallet/restored.ts'
-const ownRecords = 'cli/shared/own-records.ts'
+const ownRecords = 'cli/bank/own-records.ts'
 const fetcher = 'node/sync/fetcher.ts'
 
 export const formerBugs: readonly PlantedBug[] = [

@@ -5,9 +5,9 @@ import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type LedgerRecord, type RecordKind, type SignedRecord } from '../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/client-messages.ts'
-import { drop, listRows, put } from './rows.ts'
-import { emptySequence, type OwnSequence } from './sequence.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from './store-keys.ts'
+import { drop, listRows, put } from '../shared/rows.ts'
+import { emptySequence, type OwnSequence } from '../shared/sequence.ts'
+import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 
 /** An answer that was verified on arrival. */
 export interface KeptAnswer {

@@ -8,9 +8,8 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { LedgerRecord, SignedRecord } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
-import { lostRecords } from './decided-records.ts'
-import type { KeptAnswer, OwnRecordStore, SequenceKind } from './own-record-store.ts'
-import type { PartyLog } from './party-log.ts'
+import { lostRecords } from '../shared/decided-records.ts'
+import type { PartyLog } from '../shared/party-log.ts'
 import {
   appendToSequence,
   checkAgainstLedger,
@@ -19,7 +18,8 @@ import {
   nextInSequence,
   type OwnSequence,
   oldCopyHint,
-} from './sequence.ts'
+} from '../shared/sequence.ts'
+import type { KeptAnswer, OwnRecordStore, SequenceKind } from './own-record-store.ts'
 
 /** Updates the books after a decision, in the same write as the given operations. */
 export interface DecisionBooks<K> {

@@ -8,10 +8,10 @@ import { Turn } from '../../node/turn.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { decodeRecord, signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
+import { emptySequence } from '../shared/sequence.ts'
+import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import { OwnRecordStore } from './own-record-store.ts'
 import { OwnRecords } from './own-records.ts'
-import { emptySequence } from './sequence.ts'
-import { actorKey, actorPrefixes } from './store-keys.ts'
 
 /** Opens a bank's publications on a network of scripted validators. */
 async function openRecords() {
