@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import type { LedgerClient } from '../../node/client/types.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { abandon, shutDown } from '../../node/shut-down.ts'
-import type { Database, WriteOp } from '../../node/storage/database.ts'
+import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
@@ -36,6 +36,7 @@ import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
 import { Issuing, tokensOf } from './issuing.ts'
 import { openAccount } from './opening.ts'
+import type { SequenceKind } from './own-record-store.ts'
 import { type DecisionBooks, OwnRecords } from './own-records.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
@@ -53,7 +54,7 @@ import {
   type StatementRow,
   statementOf,
 } from './statements.ts'
-import { type BankRecords, type BankSequence, bankSequences, type Issued, type PaidOrder } from './store.ts'
+import type { Issued, PaidOrder } from './store.ts'
 import { type TokenKnown, tokenStates } from './token-state.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './transfers.ts'
 
@@ -111,7 +112,7 @@ export class Bank {
   readonly book: MemberBook
   readonly refusals: Refusals
   readonly #context: Context
-  readonly #records: BankRecords
+  readonly #records: OwnRecords
   readonly #issuing: Issuing
   readonly #returns: Returns
   readonly #redemptions: Redemptions
@@ -126,7 +127,7 @@ export class Bank {
   private constructor(
     context: Context,
     { client, book, follower }: { client: LedgerClient; book: MemberBook; follower: MemberFollower },
-    sequences: Readonly<Record<BankSequence, OwnSequence>>,
+    sequences: Readonly<Record<SequenceKind, OwnSequence>>,
     { policy }: Pick<BankOptions, 'policy'>,
   ) {
     this.home = context.home
@@ -137,7 +138,7 @@ export class Bank {
     this.#context = context
     this.#value = context.home.members.named('bank', context.home.name).tokenValue
     this.#publishUpTo = context.tokens.publishUpTo()
-    const books: DecisionBooks<BankSequence> = {
+    const books: DecisionBooks = {
       decided: async (kind, number, kept, operations) => {
         if (kind === 'return') {
           const { record, bytes } = context.records.record('return', number)!
@@ -150,20 +151,17 @@ export class Bank {
         context.log({ kind: 'published', publication: number })
         await this.#expiry.alarm.set()
       },
-      voided: async (kind, numbers, refused, operations) => {
+      voided: async (kind, numbers, refusal, operations) => {
         if (kind === 'return') return this.#returns.forget(numbers, operations)
         const shares = numbers.flatMap(number => context.tokens.publication(number)!.shares)
         // the next publications get these numbers, and nobody has asked to publish them
         this.#publishUpTo = Math.min(this.#publishUpTo, numbers[0]! - 1)
         const lowered = context.tokens.putPublishUpTo(this.#publishUpTo)
-        await this.#issuing.refund(numbers, refused.refusal, [...operations, lowered])
+        await this.#issuing.refund(numbers, refusal, [...operations, lowered])
         this.#refunded(shares.map(({ holder }) => holder))
       },
     }
-    const { records: store, sequences: turns, log } = context
-    const write = (operations: readonly WriteOp[]): Promise<void> => context.write(operations)
-    const stopOn = (error: unknown): void => context.stopOn(error)
-    this.#records = new OwnRecords(sequences, { client, store, turns, books, write, log, stopOn })
+    this.#records = new OwnRecords(context, client, books, sequences)
     this.#issuing = new Issuing(context, this.#records, policy ?? openPolicy, this.#value)
     this.#returns = new Returns(context, this.#records)
     this.#redemptions = new Redemptions(context)
@@ -189,7 +187,7 @@ export class Bank {
       client = await connectMember(home, log)
       if (options.reachMs !== undefined) await reachLedger(client, options.reachMs)
       follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
-      const sequences = await context.records.sequences(bankSequences)
+      const sequences = await context.records.sequences()
       bank = new Bank(context, { client, book, follower }, sequences, options)
       await context.write([context.accounts.putStart(bank.#startedAt, recover)])
       await beginStart(context, recover)

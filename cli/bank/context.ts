@@ -20,10 +20,10 @@ import { BooksDraft } from './books-draft.ts'
 import { neededFor } from './channel-rules.ts'
 import { fundsError } from './errors.ts'
 import type { BankHome } from './home.ts'
-import type { OwnRecordStore } from './own-record-store.ts'
+import { OwnRecordStore } from './own-record-store.ts'
 import { Refusals } from './refusals.ts'
 import { ReputationStore } from './reputation-store.ts'
-import { type BankSequence, BankStore, createRecordStore } from './store.ts'
+import { BankStore } from './store.ts'
 
 export class Context {
   readonly home: BankHome
@@ -31,7 +31,7 @@ export class Context {
   /** False while the operator books what an old copy lacks. */
   readonly allowsSpending: boolean
   readonly tokens: BankStore
-  readonly records: OwnRecordStore<BankSequence>
+  readonly records: OwnRecordStore
   readonly accounts: AccountStore
   readonly channels: ChannelStore
   readonly reputations: ReputationStore
@@ -57,7 +57,7 @@ export class Context {
     this.home = home
     this.log = log
     this.tokens = new BankStore(database)
-    this.records = createRecordStore(database)
+    this.records = new OwnRecordStore(database)
     this.accounts = new AccountStore(database)
     this.channels = new ChannelStore(database)
     this.reputations = new ReputationStore(database, this.accounts)

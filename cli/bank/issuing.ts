@@ -14,10 +14,11 @@ import type { Refusal } from '../../proto/verdict.ts'
 import { type AccountId, issueEvent, refundEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { fundsError, noAccountError } from './errors.ts'
+import type { OwnRecords } from './own-records.ts'
 import type { IssuePolicy } from './policy.ts'
 import { checkOrder, type HolderShare, nextPublication, sealedOrderBytes, type TokenOrder } from './rules.ts'
 import { sealOrders } from './sealed-orders.ts'
-import type { BankRecords, Issued, PaidOrder } from './store.ts'
+import type { Issued, PaidOrder } from './store.ts'
 import { createTokenUse } from './token-use.ts'
 
 /** Tokens signed between two turns of the event loop. */
@@ -27,7 +28,7 @@ type Waiter = PaidOrder & { readonly resolve: () => void; readonly reject: (erro
 
 export class Issuing {
   readonly #context: Context
-  readonly #records: BankRecords
+  readonly #records: OwnRecords
   readonly #policy: IssuePolicy
   /** Value of each token, in minor units. */
   readonly #value: bigint
@@ -37,7 +38,7 @@ export class Issuing {
   #orders: readonly Waiter[] = []
   #isIssuing = false
 
-  constructor(context: Context, records: BankRecords, policy: IssuePolicy, value: bigint) {
+  constructor(context: Context, records: OwnRecords, policy: IssuePolicy, value: bigint) {
     this.#context = context
     this.#records = records
     this.#policy = policy

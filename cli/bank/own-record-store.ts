@@ -1,4 +1,4 @@
-// Stores a bank's or an auditor's own sequences: each record by its number, and the ledger's answer.
+// Stores the bank's own sequences: each record by its number, and the ledger's answer.
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { Reader, Writer } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -8,6 +8,7 @@ import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../..
 import { drop, listRows, put } from '../shared/rows.ts'
 import { emptySequence, type OwnSequence } from '../shared/sequence.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
+import { decodeIssued } from './store.ts'
 
 /** An answer that was verified on arrival. */
 export interface KeptAnswer {
@@ -15,8 +16,9 @@ export interface KeptAnswer {
   readonly answer: RecordAnswer
 }
 
-/** Kinds with one sequence here; token blocks have one for each user. */
-export type SequenceKind = 'publication' | 'return'
+/** Kinds of records that a bank signs. */
+export const sequenceKinds = ['publication', 'return'] as const
+export type SequenceKind = (typeof sequenceKinds)[number]
 
 type RecordOf<K extends RecordKind> = SignedRecord<Extract<LedgerRecord, { kind: K }>>
 
@@ -36,55 +38,52 @@ function decodeKept(bytes: Uint8Array): KeptAnswer {
   return kept
 }
 
-export class OwnRecordStore<K extends SequenceKind> {
+/** Reads the record in a row; a publication's row also has its tokens' signatures. */
+const recordIn = (row: Uint8Array, kind: SequenceKind): SignedRecord =>
+  kind === 'publication' ? decodeIssued(row).record : decodeRecord(row)
+
+export class OwnRecordStore {
   readonly #database: Database
-  readonly #recordIn: (row: Uint8Array, kind: K) => SignedRecord
 
-  /** `recordIn` extracts a record from its row, if the row contains more. */
-  constructor(database: Database, recordIn: (row: Uint8Array, kind: K) => SignedRecord = decodeRecord) {
+  constructor(database: Database) {
     this.#database = database
-    this.#recordIn = recordIn
   }
 
-  record<T extends K>(kind: T, number: number): RecordOf<T> | undefined {
+  record<T extends SequenceKind>(kind: T, number: number): RecordOf<T> | undefined {
     const row = this.#database.get(actorKey(actorPrefixes[kind], number))
-    return row && (this.#recordIn(row, kind) as RecordOf<T>)
+    return row && (recordIn(row, kind) as RecordOf<T>)
   }
 
-  /** Stores a record whose row is just its bytes. */
-  putRecord({
-    record,
-    bytes,
-  }: SignedRecord<Extract<LedgerRecord, { kind: Exclude<SequenceKind, 'publication'> }>>): WriteOp {
-    return put(actorKey(actorPrefixes[record.kind], record.number), bytes)
+  putReturn({ record, bytes }: RecordOf<'return'>): WriteOp {
+    return put(actorKey(actorPrefixes.return, record.number), bytes)
   }
 
-  answer(kind: K, number: number): KeptAnswer | undefined {
+  answer(kind: SequenceKind, number: number): KeptAnswer | undefined {
     const row = this.#database.get(actorKey(answerPrefixes[kind], number))
     return row && decodeKept(row)
   }
 
-  putAnswer(kind: K, number: number, kept: KeptAnswer): WriteOp {
+  putAnswer(kind: SequenceKind, number: number, kept: KeptAnswer): WriteOp {
     return put(actorKey(answerPrefixes[kind], number), encodeKept(kept))
   }
 
   /** Deletes a record that the ledger refused. Its number is used again. */
-  forget(kind: K, number: number): WriteOp {
+  forget(kind: SequenceKind, number: number): WriteOp {
     return drop(actorKey(actorPrefixes[kind], number))
   }
 
   /** Returns the numbers of all records of a kind, ascending. */
-  numbers(kind: K): Promise<number[]> {
+  numbers(kind: SequenceKind): Promise<number[]> {
     return listRows(this.#database, actorRange(actorPrefixes[kind]), numberOfKey)
   }
 
   /** Restores the sequences. Records are decided in order, so the newest answer shows how far a sequence has come. */
-  async sequences(kinds: readonly K[]): Promise<Record<K, OwnSequence>> {
-    const sequences = await Promise.all(kinds.map(async kind => [kind, await this.#sequence(kind)] as const))
-    return Object.fromEntries(sequences) as Record<K, OwnSequence>
+  async sequences(): Promise<Record<SequenceKind, OwnSequence>> {
+    const [publications, returns] = await Promise.all([this.#sequence('publication'), this.#sequence('return')])
+    return { publication: publications, return: returns }
   }
 
-  async #sequence(kind: K): Promise<OwnSequence> {
+  async #sequence(kind: SequenceKind): Promise<OwnSequence> {
     let sequence = emptySequence
     const newest = { ...actorRange(answerPrefixes[kind]), reverse: true, limit: 1 }
     for await (const [key, row] of this.#database.iterate(newest))
@@ -92,7 +91,7 @@ export class OwnRecordStore<K extends SequenceKind> {
     const first = actorKey(actorPrefixes[kind], sequence.decided.number + 1)
     const open: OwnSequence['open'][number][] = []
     for await (const [key, row] of this.#database.iterate({ gte: first, lt: actorRange(actorPrefixes[kind]).lt }))
-      open.push({ number: numberOfKey(key), digest: this.#recordIn(row, kind).digest })
+      open.push({ number: numberOfKey(key), digest: recordIn(row, kind).digest })
     return { ...sequence, open }
   }
 }

@@ -5,13 +5,14 @@ import type { WriteOp } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, seedOfName } from '../../node/testing/client.ts'
 import { Turn } from '../../node/turn.ts'
+import type { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { decodeRecord, signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { emptySequence } from '../shared/sequence.ts'
-import { actorKey, actorPrefixes } from '../shared/store-keys.ts'
 import { OwnRecordStore } from './own-record-store.ts'
-import { OwnRecords } from './own-records.ts'
+import { type DecisionBooks, OwnRecords } from './own-records.ts'
+import { BankStore } from './store.ts'
 
 /** Opens a bank's publications on a network of scripted validators. */
 async function openRecords() {
@@ -21,27 +22,19 @@ async function openRecords() {
   onTestFinished(() => client.close())
   const database = createMemoryDatabase()
   const write = (operations: readonly WriteOp[]): Promise<void> => database.write(operations, { sync: true })
-  const store = new OwnRecordStore<'publication'>(database)
+  const store = new OwnRecordStore(database)
   const voided: number[][] = []
   const stops: string[] = []
-  const records = new OwnRecords(
-    { publication: emptySequence },
-    {
-      client,
-      store,
-      turns: new Turn(),
-      books: {
-        decided: (_kind, _number, _kept, operations) => write(operations),
-        voided: (_kind, numbers, _refused, operations) => {
-          voided.push([...numbers])
-          return write(operations)
-        },
-      },
-      write,
-      log: () => {},
-      stopOn: ({ code }) => stops.push(code),
+  const books: DecisionBooks = {
+    decided: (_kind, _number, _kept, operations) => write(operations),
+    voided: (_kind, numbers, _refusal, operations) => {
+      voided.push([...numbers])
+      return write(operations)
     },
-  )
+  }
+  const stopOn = ({ code }: MupibError) => stops.push(code)
+  const context = { records: store, sequences: new Turn(), write, log: () => {}, stopOn }
+  const records = new OwnRecords(context, client, books, await store.sequences())
   const { network, genesis } = net.ledger
   const { certificate, tokenValue: value } = genesis.members.find(({ role }) => role === 'bank')!
   const append = async (expiry: number): Promise<{ number: number; digest: Digest }> => {
@@ -51,7 +44,7 @@ async function openRecords() {
       { kind: 'publication', ...heading, value, ...times, hashes: new Uint8Array(32) },
       keyOf('bank'),
     )
-    await write([{ type: 'put', key: actorKey(actorPrefixes.publication, heading.number), value: record.bytes }])
+    await write([new BankStore(database).putPublication({ record, shares: [], signatures: new Uint8Array() })])
     records.append('publication', record)
     return { number: heading.number, digest: record.digest }
   }
@@ -131,7 +124,7 @@ it('N2: a stop between two answers that arrive out of order leaves both records 
   await client.submit(store.record('publication', second.number)!)
   await client.close()
   expect(await decided).toMatchObject([{ reason: { code: 'stopped' } }, { reason: { code: 'stopped' } }])
-  expect((await store.sequences(['publication'])).publication.open).toEqual([first, second])
+  expect((await store.sequences()).publication.open).toEqual([first, second])
 })
 
 it('voids no record at a recovery that the proved last one descends from', async () => {

@@ -9,9 +9,8 @@ import type { Head } from '../shared/sequence.ts'
 import { lostIssueEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { claimLostTokens } from './lost-tokens.ts'
-import type { KeptAnswer } from './own-record-store.ts'
+import type { KeptAnswer, SequenceKind } from './own-record-store.ts'
 import type { Returns } from './returns.ts'
-import type { BankSequence } from './store.ts'
 import { createTokenUse } from './token-use.ts'
 
 interface LostRecord<T extends Publication | Return> {
@@ -40,7 +39,7 @@ export async function recoverIssued(
   context: Context,
   client: LedgerClient,
   returns: Returns,
-  heads: Readonly<Record<BankSequence, Head>>,
+  heads: Readonly<Record<SequenceKind, Head>>,
 ): Promise<void> {
   const publications = await missingRecords<Publication>(context, client, 'publication', heads.publication)
   for (const lost of publications) await takeUpPublication(context, lost)

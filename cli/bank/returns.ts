@@ -15,8 +15,8 @@ import { type AccountId, lostPriceEvent, refundEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
 import type { KeptAnswer } from './own-record-store.ts'
+import type { OwnRecords } from './own-records.ts'
 import { checkReturn, checkUnspent } from './rules.ts'
-import type { BankRecords } from './store.ts'
 
 /** A return that the ledger has decided. */
 export interface Returned {
@@ -42,7 +42,7 @@ const tokensIn = ({ groups, payment }: Return): LooseToken[] =>
 
 export class Returns {
   readonly #context: Context
-  readonly #records: BankRecords
+  readonly #records: OwnRecords
   /**
    * A holder's next return waits for the last one's verdict. By then its tokens are known to be used, and no holder
    * can fill the ledger's queue.
@@ -50,7 +50,7 @@ export class Returns {
   readonly #turns = new TurnOfEach<AccountId>()
   readonly #taking = new Set<SignedReturn>()
 
-  constructor(context: Context, records: BankRecords) {
+  constructor(context: Context, records: OwnRecords) {
     this.#context = context
     this.#records = records
   }
@@ -128,7 +128,7 @@ export class Returns {
       home.key,
     )
     shares.count(toHex(payment.holder), record.bytes.length)
-    await this.#context.write([records.putRecord(record), tokens.putReturnOf(payload, number)])
+    await this.#context.write([records.putReturn(record), tokens.putReturnOf(payload, number)])
     this.#records.append('return', record)
     return number
   }
@@ -168,7 +168,7 @@ export class Returns {
     const { number } = signed.record
     const payload = this.#payloadOf(signed.record)
     await this.refund(signed.record, kept, [
-      records.putRecord(signed),
+      records.putReturn(signed),
       records.putAnswer('return', number, kept),
       // a thief of the key may have submitted it again
       tokens.putReturnOf(payload, tokens.returnOf(payload) ?? number),

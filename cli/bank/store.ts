@@ -11,8 +11,6 @@ import { drop, listRows, numberAt, put, putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import { readSigned, writeSigned } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
-import { OwnRecordStore } from './own-record-store.ts'
-import type { OwnRecords } from './own-records.ts'
 import { type HolderShare, orderBytes, type TokenOrder } from './rules.ts'
 import type { TokenUse } from './token-use.ts'
 
@@ -49,7 +47,7 @@ function encodeIssued({ record, shares, signatures }: Issued): Uint8Array {
   return writer.bytes(signatures).finish()
 }
 
-function decodeIssued(bytes: Uint8Array): Issued {
+export function decodeIssued(bytes: Uint8Array): Issued {
   const reader = new Reader(bytes)
   const record = decodeRecord(reader.bytes(limits.recordBytes)) as SignedRecord<Publication>
   const count = reader.count(sharesMax)
@@ -97,20 +95,6 @@ function decodeUse(bytes: Uint8Array): TokenUse {
   reader.end()
   return use
 }
-
-/** Kinds of records that a bank signs. */
-export const bankSequences = ['publication', 'return'] as const
-export type BankSequence = (typeof bankSequences)[number]
-/** Reads the record in a row; a publication's row also has its tokens' signatures. */
-const recordIn = (row: Uint8Array, kind: BankSequence): SignedRecord =>
-  kind === 'publication' ? decodeIssued(row).record : decodeRecord(row)
-
-/** A bank's own sequences at work. */
-export type BankRecords = OwnRecords<BankSequence>
-
-/** Opens the store of a bank's own sequences. */
-export const createRecordStore = (database: Database): OwnRecordStore<BankSequence> =>
-  new OwnRecordStore(database, recordIn)
 
 export class BankStore {
   readonly #database: Database

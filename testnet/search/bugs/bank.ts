@@ -45,8 +45,8 @@ export const bankBugs: readonly PlantedBug[] = [
     ),
     change(
       'cli/bank/own-records.ts',
-      '  sequence(kind: K)',
-      '  submitNow(record) { this.#parts.client.submit(record).catch(() => {}) }\n  sequence(kind: K)',
+      '  sequence(kind: SequenceKind)',
+      '  submitNow(record) { this.#client.submit(record).catch(() => {}) }\n  sequence(kind: SequenceKind)',
     ),
   ),
   bug(
@@ -105,10 +105,6 @@ export const bankBugs: readonly PlantedBug[] = [
   bugInLossOf(/^bank/)(
     'bank-goes-on-behind',
     'a bank goes on with an old store after the ledger has refused a number as used',
-    change(
-      'cli/bank/own-records.ts',
-      "if (refused.refusal === 'number_used')",
-      "if (refused.refusal === 'number_used' && !BUG)",
-    ),
+    change('cli/bank/own-records.ts', "if (refusal === 'number_used')", "if (refusal === 'number_used' && !BUG)"),
   ),
 ]

@@ -203,7 +203,7 @@ export const formerBugs: readonly PlantedBug[] = [
       ownRecords,
       '    const { sequence } = decideInSequence(this.#sequences[kind], digest, false)',
       `    if (this.#sequences[kind].open[0]?.digest !== digest && BUG)
-      await books.decided(kind, number, kept, [store.putAnswer(kind, number, kept)])
+      await this.#books.decided(kind, number, kept, [this.#context.records.putAnswer(kind, number, kept)])
     const { sequence } = decideInSequence(this.#sequences[kind], digest, false)`,
     ),
   ),
