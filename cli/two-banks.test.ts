@@ -133,7 +133,7 @@ describe('a wallet that names another bank (U8)', () => {
       }),
     )
     await world.serve('bank', server)
-    await beginReturns(wallet.home, wallet.book, undefined)
+    await beginReturns(wallet, undefined)
     await (await moved(wallet, 'bank-2')).recover()
     expect(refuse).toHaveBeenCalledTimes(3)
   })
@@ -383,7 +383,7 @@ it('each bank pays for its own tokens in a block, whatever numbers the other’s
 it('a former bank that refuses a return casts no doubt on the tokens of the present one', async () => {
   const before = await world.wallet('alice', 0)
   await before.withdraw(2)
-  await beginReturns(before.home, before.book, undefined)
+  await beginReturns(before, undefined)
   const wallet = await moved(before, 'bank-2')
   await wallet.withdraw(5)
   vi.spyOn(world.bank, 'takeBack').mockRejectedValue(new MupibError('conflict', 'used'))

@@ -44,7 +44,7 @@ it('names no publication without the tokens that came from it meanwhile', async 
 it('keeps a token in the return that was begun for it', async () => {
   const wallet = await openWallet()
   await wallet.withdraw(2)
-  await beginReturns(wallet.home, wallet.book, 1)
+  await beginReturns(wallet, 1)
   const { tokens } = readBackup(JSON.parse(await backupText(wallet)))
   expect(tokens.map(({ state }) => state.kind).sort()).toEqual(['returning', 'unchecked'])
 })

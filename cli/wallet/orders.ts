@@ -10,7 +10,7 @@ import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import { orderedAt, orderName } from './order-names.ts'
-import type { WalletHome } from './wallet.ts'
+import type { WalletContext, WalletHome } from './wallet.ts'
 import { checkWithdrawn, groupAfter } from './withdrawn.ts'
 
 /** Errors with which a bank refuses an order for good. It also does so by saying that it has refunded one. */
@@ -55,7 +55,7 @@ export class Orders {
   readonly #repeating = new TurnOfEach<string>()
   readonly #silences = new Map<string, unknown>()
 
-  constructor(home: WalletHome, book: WalletBook, parties: Counterparties, news: MemberNews) {
+  constructor({ home, book, parties, news }: WalletContext) {
     this.#home = home
     this.#book = book
     this.#parties = parties

@@ -379,7 +379,7 @@ describe('a wallet whose folder is an old copy', () => {
 
   it('is refunded for the unused tokens of a return that it signed unawares', async () => {
     const old = await oldCopy(wallet => wallet.returnTokens(3))
-    await beginReturns(old.home, old.book, undefined)
+    await beginReturns(old, undefined)
     await old.recover()
     expect(old.balance()).toMatchObject({ returning: 0, open: 0, totals: { returned: 7, lost: 3 } })
   })
@@ -396,7 +396,7 @@ describe('a wallet whose folder is an old copy', () => {
       await wallet.returnTokens(1)
       await wallet.pay(newspaper('kiosk', 3n))
     })
-    await beginReturns(old.home, old.book, undefined)
+    await beginReturns(old, undefined)
     await old.recover()
     expect(old.balance()).toMatchObject({ unchecked: 3, open: 0, totals: { returned: 6, lost: 1 } })
   })

@@ -15,7 +15,7 @@ import type { WalletBook } from './book.ts'
 import type { Counterparties, KnownVendor } from './counterparties.ts'
 import type { PaymentEntry } from './entries.ts'
 import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
-import type { WalletHome } from './wallet.ts'
+import type { WalletContext, WalletHome } from './wallet.ts'
 
 export interface Purchase {
   /** A vendor's name in services.json, its address, or `name@address`. */
@@ -41,7 +41,7 @@ export class Payments {
   readonly #parties: Counterparties
   readonly #news: MemberNews
 
-  constructor(home: WalletHome, book: WalletBook, parties: Counterparties, news: MemberNews) {
+  constructor({ home, book, parties, news }: WalletContext) {
     this.#home = home
     this.#book = book
     this.#parties = parties

@@ -10,11 +10,10 @@ import { partsOf } from '../shared/parts.ts'
 import { readSignedParts } from '../shared/payment.ts'
 import { serialText } from '../shared/serial.ts'
 import { atMost } from '../shared/timers.ts'
-import { issuerOf, type WalletBook } from './book.ts'
-import type { Counterparties } from './counterparties.ts'
+import { issuerOf } from './book.ts'
 import { byAge, type OwnToken, tokenName } from './rules.ts'
 import type { Restoration } from './store.ts'
-import type { WalletHome } from './wallet.ts'
+import type { WalletContext } from './wallet.ts'
 
 /** A payment does not need the bank, so it waits no longer than this for it, in milliseconds. */
 const bankPatienceMs = 1_000
@@ -24,9 +23,10 @@ const bankPatienceMs = 1_000
  * an old copy, and all tokens that it considers free become unchecked. Throws `store_behind` in that case, and what
  * asking the auditor throws.
  */
-export async function refuseOldCopy(parties: Counterparties, home: WalletHome, book: WalletBook): Promise<void> {
-  const atBank = lacksReturn(parties, home, book)
-  const atAuditor = lacksPayment(parties, home, book)
+export async function refuseOldCopy(context: WalletContext): Promise<void> {
+  const { home, book } = context
+  const atBank = lacksReturn(context)
+  const atAuditor = lacksPayment(context)
   const [hasPaid, hasReturned] = await Promise.all([atAuditor.catch(() => false), atMost(bankPatienceMs, atBank)])
   // the auditor's failure is thrown only now, so that it cannot hide what the bank found
   if (!hasReturned) await atAuditor
@@ -40,16 +40,18 @@ export async function refuseOldCopy(parties: Counterparties, home: WalletHome, b
 }
 
 /** Returns take the oldest tokens first. One token cannot stand for all, because it may have been pledged then. */
-async function lacksReturn(parties: Counterparties, home: WalletHome, book: WalletBook): Promise<boolean> {
+async function lacksReturn(context: WalletContext): Promise<boolean> {
+  const { book } = context
   const now = Date.now()
   const spendable = book.tokensIn('free').filter(({ group }) => group.payBy > now)
   const oldest = spendable.sort(byAge).slice(0, askedMax)
   // whatever a bank answers instead, it must not stop a payment
-  const states = await statesAt('bank', parties, home, oldest).catch(() => {})
+  const states = await statesAt(context, 'bank', oldest).catch(() => {})
   return !!states && oldest.some((token, at) => states[at] !== 'unknown' && book.isUnchanged(token))
 }
 
-async function lacksPayment(parties: Counterparties, { key, own }: WalletHome, book: WalletBook): Promise<boolean> {
+async function lacksPayment({ home, parties, book }: WalletContext): Promise<boolean> {
+  const { key, own } = home
   const reply = new FieldReader(
     await parties.auditor(own.auditor, 'GET', '/payments/newest'),
     "the auditor's newest payment",
@@ -73,9 +75,8 @@ type Known = (typeof knownStates)[number]
 
 /** Asks what happened to tokens of one bank. Returns their states in the same order. Throws what asking throws, and `malformed`. */
 export async function statesAt(
+  { home, parties }: WalletContext,
   party: 'bank' | 'auditor',
-  parties: Counterparties,
-  home: WalletHome,
   tokens: readonly LooseToken[],
   auditor = home.own.auditor,
 ): Promise<Known[]> {
@@ -101,12 +102,8 @@ export async function statesAt(
  * Asks about all unchecked tokens. Returns those that seem unused but may only go back to the bank. Throws `too_early` while an older payment may still be presented, and if somebody
  * does not answer.
  */
-export async function checkRestored(
-  parties: Counterparties,
-  home: WalletHome,
-  book: WalletBook,
-  { restoredAt }: Restoration,
-): Promise<OwnToken[]> {
+export async function checkRestored(context: WalletContext, { restoredAt }: Restoration): Promise<OwnToken[]> {
+  const { home, book } = context
   const unchecked = book.tokensIn('unchecked')
   if (unchecked.length === 0) return []
   if (home.members.hasEnded('auditor', home.own.auditor))
@@ -124,12 +121,12 @@ export async function checkRestored(
   const auditors = book.auditorsToAsk
   const serving = auditors.filter(name => !home.members.hasEnded('auditor', name))
   const [atAuditors, atBank, payments] = await Promise.all([
-    Promise.all(serving.map(name => statesAt('auditor', parties, home, unchecked, name))),
-    statesAt('bank', parties, home, unchecked),
+    Promise.all(serving.map(name => statesAt(context, 'auditor', unchecked, name))),
+    statesAt(context, 'bank', unchecked),
     book.strandedPayments(),
   ])
   // the store was found to be old once more, so these answers may be from before the original's last payments
-  if (book.restoration!.restoredAt !== restoredAt) return checkRestored(parties, home, book, book.restoration!)
+  if (book.restoration!.restoredAt !== restoredAt) return checkRestored(context, book.restoration!)
   const atAuditor = unchecked.map((_, at) => atAuditors.find(states => states[at] !== 'unknown')?.[at] ?? 'unknown')
   // one that has ended may have used any of them, and not have been paid
   const doubted = serving.length < auditors.length ? unchecked : payments.flatMap(({ payment }) => payment.tokens)

@@ -7,12 +7,11 @@ import { limits } from '../../proto/limits.ts'
 import { signPayload } from '../../proto/token.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { paymentDigest, returnTo, returnToJson } from '../shared/payment.ts'
-import { issuerOf, type WalletBook } from './book.ts'
-import type { Counterparties } from './counterparties.ts'
+import { issuerOf } from './book.ts'
 import type { PaymentEntry, ReturnEntry } from './entries.ts'
 import { statesAt } from './restored.ts'
 import { byAge, type OwnToken, type WalletEvent } from './rules.ts'
-import type { WalletHome } from './wallet.ts'
+import type { WalletContext, WalletHome } from './wallet.ts'
 
 /** Splits tokens into parts that fit into one record each. */
 function partsOf(tokens: readonly OwnToken[]): OwnToken[][] {
@@ -35,8 +34,7 @@ function partsOf(tokens: readonly OwnToken[]): OwnToken[][] {
 
 /** Signs tokens back to the bank and stores that: `count` of them, or all; by default of the free ones. Throws `insufficient_tokens`. */
 export async function beginReturns(
-  home: WalletHome,
-  book: WalletBook,
+  { home, book }: Pick<WalletContext, 'home' | 'book'>,
   count: number | undefined,
   among: readonly OwnToken[] = book.tokensIn('free'),
 ): Promise<readonly ReturnEntry[]> {
@@ -58,8 +56,9 @@ export async function beginReturns(
 }
 
 /** Forgets the unchecked tokens that the bank knows as used. Throws what asking it throws. */
-export async function dropUsed(home: WalletHome, parties: Counterparties, book: WalletBook): Promise<void> {
-  const used = await usedOf(home, parties, book.tokensIn('unchecked'))
+export async function dropUsed(context: WalletContext): Promise<void> {
+  const { book } = context
+  const used = await usedOf(context, book.tokensIn('unchecked'))
   await book.apply({ type: 'check', free: [], used: [...used].filter(token => book.isUnchanged(token)) })
 }
 
@@ -71,12 +70,8 @@ function signReturn(home: WalletHome, number: number, of: readonly LooseToken[],
 }
 
 /** Asks the bank which of these tokens are used. */
-async function usedOf<T extends LooseToken>(
-  home: WalletHome,
-  parties: Counterparties,
-  tokens: readonly T[],
-): Promise<Set<T>> {
-  const states = await statesAt('bank', parties, home, tokens)
+async function usedOf<T extends LooseToken>(context: WalletContext, tokens: readonly T[]): Promise<Set<T>> {
+  const states = await statesAt(context, 'bank', tokens)
   return new Set(tokens.filter((_, at) => states[at] === 'consumed'))
 }
 
@@ -85,15 +80,11 @@ async function usedOf<T extends LooseToken>(
  * the bank, because spending them elsewhere would be charged if the auditor had used them. If the bank has paid for
  * all of them, they are spent. Throws what asking the bank throws.
  */
-export async function endPayment(
-  home: WalletHome,
-  parties: Counterparties,
-  book: WalletBook,
-  entry: PaymentEntry,
-): Promise<PaymentEntry> {
+export async function endPayment(context: WalletContext, entry: PaymentEntry): Promise<PaymentEntry> {
+  const { home, book } = context
   const { digest, payment } = entry
   const canAsk = !home.members.hasEnded('bank', book.bankOf(entry))
-  if (canAsk && (await usedOf(home, parties, payment.tokens)).size === payment.tokens.length) {
+  if (canAsk && (await usedOf(context, payment.tokens)).size === payment.tokens.length) {
     const claim: PaymentEntry = { ...entry, state: 'claim' }
     await book.note(claim, { type: 'spend', to: digest, tokens: payment.tokens })
     return claim
@@ -115,7 +106,7 @@ export async function endPayment(
 }
 
 /** Returns how many tokens the bank refunded. To the bank, the same bytes are the same return. */
-async function sendReturn(parties: Counterparties, bank: string, { payment }: ReturnEntry): Promise<number> {
+async function sendReturn({ parties }: WalletContext, bank: string, { payment }: ReturnEntry): Promise<number> {
   const reply = await parties.bank<{ refundedTokens?: unknown }>(bank, 'POST', '/returns', returnToJson(payment))
   const refunded = Number(reply.refundedTokens)
   if (!Number.isSafeInteger(refunded) || refunded < 0 || refunded > payment.tokens.length)
@@ -127,26 +118,20 @@ async function sendReturn(parties: Counterparties, bank: string, { payment }: Re
 const roundsMax = 3
 
 /** Sends a return and stores its result. Throws what asking the bank throws. */
-export async function finishReturn(
-  home: WalletHome,
-  parties: Counterparties,
-  book: WalletBook,
-  entry: ReturnEntry,
-  round = 1,
-): Promise<ReturnEntry> {
+export async function finishReturn(context: WalletContext, entry: ReturnEntry, round = 1): Promise<ReturnEntry> {
+  const { home, book } = context
   const { digest, payment } = entry
   const bank = book.bankOf(entry)
   let refunded = 0
   try {
     // a bank that was removed gets no verdict any more, and nobody takes its tokens
-    if (!home.members.hasEnded('bank', bank)) refunded = await sendReturn(parties, bank, entry)
+    if (!home.members.hasEnded('bank', bank)) refunded = await sendReturn(context, bank, entry)
   } catch (error) {
     // The bank refuses a whole return for one used token, which would leave the others returning for ever.
-    const used =
-      round < roundsMax && toMupibError(error).code === 'conflict' && (await usedOf(home, parties, payment.tokens))
+    const used = round < roundsMax && toMupibError(error).code === 'conflict' && (await usedOf(context, payment.tokens))
     if (!used || used.size === 0) throw error
-    const rest = await returnRest(home, parties, book, entry, used)
-    return rest.refunded === undefined ? finishReturn(home, parties, book, rest, round + 1) : rest
+    const rest = await returnRest(context, entry, used)
+    return rest.refunded === undefined ? finishReturn(context, rest, round + 1) : rest
   }
   const done = { ...entry, refunded }
   await book.note(done, { type: 'returned', to: digest, tokens: payment.tokens, refunded })
@@ -155,16 +140,15 @@ export async function finishReturn(
 
 /** Replaces a return that the bank refused for its used tokens (U5). */
 async function returnRest(
-  home: WalletHome,
-  parties: Counterparties,
-  book: WalletBook,
+  context: WalletContext,
   entry: ReturnEntry,
   used: ReadonlySet<LooseToken>,
 ): Promise<ReturnEntry> {
+  const { home, book } = context
   const { digest, payment } = entry
   const unused = payment.tokens.filter(token => !used.has(token))
   // A silent or unsure auditor holds nothing back.
-  const states = await statesAt('auditor', parties, home, unused).catch(() => unused.map(() => 'unknown'))
+  const states = await statesAt(context, 'auditor', unused).catch(() => unused.map(() => 'unknown'))
   const isSpent = states.map(state => state === 'queued' || state === 'consumed')
   const rest = unused.filter((_, at) => !isSpent[at])
   const spent = unused.filter((_, at) => isSpent[at])

@@ -784,7 +784,7 @@ describe('giving back', () => {
   ])('holds back the rest of a refused return only if the auditor knows a use: %s (U5)', async (state, money) => {
     const { world, auditor, wallet } = await inDoubt()
     auditor.tokenState = () => state
-    await beginReturns(wallet.home, wallet.book, undefined, wallet.book.tokensIn('unchecked'))
+    await beginReturns(wallet, undefined, wallet.book.tokensIn('unchecked'))
     await wallet.recover(false)
     expect(world.moneyOf(wallet)).toBe(money)
   })
@@ -800,7 +800,7 @@ describe('giving back', () => {
     const { world, wallet } = await inDoubt()
     vi.spyOn(world.bank, 'tokenStates').mockImplementationOnce(async (...asked) => {
       const states = await world.bank.tokenStates(...asked)
-      await beginReturns(wallet.home, wallet.book, undefined, wallet.book.tokensIn('unchecked'))
+      await beginReturns(wallet, undefined, wallet.book.tokensIn('unchecked'))
       return states
     })
     expect(await wallet[call]()).toEqual([])

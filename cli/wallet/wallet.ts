@@ -19,6 +19,7 @@ import { Orders } from './orders.ts'
 import { Payments, type Purchase } from './payments.ts'
 import { checkRestored, refuseOldCopy } from './restored.ts'
 import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
+import type { OwnToken } from './rules.ts'
 import { type Restoration, WalletStore } from './store.ts'
 
 export interface WalletSettings {
@@ -34,6 +35,14 @@ export interface WalletOptions {
   readonly home: WalletHome
   /** The store; opened where the home says if omitted. */
   readonly database?: Database
+}
+
+/** What the parts of a wallet share. */
+export interface WalletContext {
+  readonly home: WalletHome
+  readonly book: WalletBook
+  readonly parties: Counterparties
+  readonly news: MemberNews
 }
 
 /** An entry after an attempt, and the problem that stopped it, if any. */
@@ -54,8 +63,7 @@ function unconfirmed(cause: unknown, hint: string): MupibError {
 export class Wallet {
   readonly home: WalletHome
   readonly book: WalletBook
-  readonly #parties: Counterparties
-  readonly #news: MemberNews
+  readonly #context: WalletContext
   readonly #orders: Orders
   readonly #payments: Payments
   readonly #ending = new AbortController()
@@ -64,14 +72,13 @@ export class Wallet {
   readonly #busy = new Map<number, Promise<Outcome>>()
 
   private constructor(home: WalletHome, book: WalletBook, news: MemberNews) {
-    this.#news = news
     this.home = home
     this.book = book
     // one for each call in progress
     setMaxListeners(0, this.#ending.signal)
-    this.#parties = new Counterparties(home, news, this.#ending.signal)
-    this.#orders = new Orders(home, book, this.#parties, news)
-    this.#payments = new Payments(home, book, this.#parties, news)
+    this.#context = { home, book, news, parties: new Counterparties(home, news, this.#ending.signal) }
+    this.#orders = new Orders(this.#context)
+    this.#payments = new Payments(this.#context)
   }
 
   /** Opens the store. Open entries wait for `recover`. Throws what opening a store throws, `not_admitted`. */
@@ -111,7 +118,7 @@ export class Wallet {
 
   /** Does not ask before every payment, because a store can be replaced by an old copy only while it is closed. */
   #checkStore(): Promise<void> {
-    this.#isCurrent ??= refuseOldCopy(this.#parties, this.home, this.book).catch(error => {
+    this.#isCurrent ??= refuseOldCopy(this.#context).catch(error => {
       this.#isCurrent = undefined
       throw error
     })
@@ -124,11 +131,11 @@ export class Wallet {
    */
   async pay(purchase: Purchase): Promise<Outcome<PaymentEntry>> {
     checkUnexpired(this.home)
-    const [vendor] = await Promise.all([this.#parties.offer(purchase.vendor), this.#checkStore()])
+    const [vendor] = await Promise.all([this.#context.parties.offer(purchase.vendor), this.#checkStore()])
     const entry = await this.#payments.begin(purchase, vendor)
     const outcome = await this.#once(entry, () => this.#payments.askVendor(entry, true))
     // the vendor may have changed its prices
-    if (outcome.problem) this.#parties.forgetOffer(vendor.url)
+    if (outcome.problem) this.#context.parties.forgetOffer(vendor.url)
     // the next payment would take the same tokens, and a used one is charged each time
     if (outcome.entry.authorization?.statement.reason === 'invalid_tokens') this.#isCurrent = undefined
     return outcome
@@ -166,7 +173,7 @@ export class Wallet {
   async recover(
     mayBeOld = this.restoration !== undefined,
   ): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
-    await this.#news.refresh()
+    await this.#context.news.refresh()
     const canAsk = mayBeOld && !this.home.members.hasEnded('bank', this.home.own.bank)
     const unasked = canAsk ? await this.#orders.find().then(() => undefined, toMupibError) : undefined
     const outcomes = await Promise.all(this.book.openEntries.map(entry => this.#recoverEntry(entry)))
@@ -187,7 +194,7 @@ export class Wallet {
   /** Gives back tokens that are too old to pay. Those that have only just arrived or become free may be about to expire. */
   async #returnLate(): Promise<readonly Outcome[]> {
     const late = this.book.tokensIn('free').filter(({ group }) => group.payBy <= Date.now())
-    return this.#finishReturns(await beginReturns(this.home, this.book, undefined, late))
+    return this.#giveBack(late)
   }
 
   #recoverEntry(entry: Entry): Promise<Outcome> {
@@ -197,7 +204,7 @@ export class Wallet {
       case 'payment':
         return this.#recoverPayment(entry)
       case 'return':
-        return this.#once(entry, () => finishReturn(this.home, this.#parties, this.book, entry))
+        return this.#once(entry, () => finishReturn(this.#context, entry))
     }
   }
 
@@ -222,7 +229,7 @@ export class Wallet {
           if (!isAsked || this.restoration?.restoredAt !== before) return
           throw unconfirmed(error, 'try again later, or name another auditor in config.json')
         })
-        return endPayment(this.home, this.#parties, this.book, asked.entry)
+        return endPayment(this.#context, asked.entry)
       })
     const ruled = await this.#once(asked.entry, () => this.#payments.inquire(asked.entry))
     if (ruled.entry.state !== 'claim' || asked.problem) return ruled
@@ -249,7 +256,7 @@ export class Wallet {
       throw new MupibError('insufficient_tokens', `no token is free, and ${unchecked} are unchecked`, {
         hint: 'mupib user recover checks them; mupib user return --unchecked gives them back at once',
       })
-    return this.#finishReturns(await beginReturns(this.home, this.book, count))
+    return this.#giveBack(this.book.tokensIn('free'), count)
   }
 
   /**
@@ -258,15 +265,15 @@ export class Wallet {
    */
   async returnUnchecked(): Promise<readonly Outcome<ReturnEntry>[]> {
     // a restored store knows only the certificates in genesis
-    await this.#news.refresh()
-    await dropUsed(this.home, this.#parties, this.book)
-    return this.#finishReturns(await beginReturns(this.home, this.book, undefined, this.book.tokensIn('unchecked')))
+    await this.#context.news.refresh()
+    await dropUsed(this.#context)
+    return this.#giveBack(this.book.tokensIn('unchecked'))
   }
 
-  #finishReturns(entries: readonly ReturnEntry[]): Promise<readonly Outcome<ReturnEntry>[]> {
-    return Promise.all(
-      entries.map(entry => this.#once(entry, () => finishReturn(this.home, this.#parties, this.book, entry))),
-    )
+  /** Returns `count` of these tokens to the bank; all by default. */
+  async #giveBack(tokens: readonly OwnToken[], count?: number): Promise<readonly Outcome<ReturnEntry>[]> {
+    const entries = await beginReturns(this.#context, count, tokens)
+    return Promise.all(entries.map(entry => this.#once(entry, () => finishReturn(this.#context, entry))))
   }
 
   /**
@@ -274,17 +281,10 @@ export class Wallet {
    * spent. Throws `too_early`, and if one of them does not answer.
    */
   async checkRestored(): Promise<readonly Outcome<ReturnEntry>[]> {
-    const { home, book, restoration } = this
+    const { book, restoration } = this
     if (!restoration) return []
-    const stranded = await checkRestored(this.#parties, home, book, restoration)
-    return this.#finishReturns(
-      await beginReturns(
-        home,
-        book,
-        undefined,
-        stranded.filter(token => book.isUnchanged(token)),
-      ),
-    )
+    const stranded = await checkRestored(this.#context, restoration)
+    return this.#giveBack(stranded.filter(token => book.isUnchanged(token)))
   }
 
   /** Returns what the wallet holds. Amounts in minor units. */
@@ -315,7 +315,7 @@ export class Wallet {
 
   /** Returns the account at the bank, according to the bank. */
   account(limits?: CallLimits): Promise<Record<string, unknown>> {
-    return this.#parties.bank(this.home.own.bank, 'GET', '/account', undefined, limits)
+    return this.#context.parties.bank(this.home.own.bank, 'GET', '/account', undefined, limits)
   }
 
   /**
@@ -325,7 +325,7 @@ export class Wallet {
   async reachBank(): Promise<void> {
     checkUnexpired(this.home)
     await this.account().catch(async error => {
-      await this.#news.refresh()
+      await this.#context.news.refresh()
       // what needs no answer of a removed bank goes on
       if (this.home.members.hasEnded('bank', this.home.own.bank)) return
       const { code, message, hint, fields } = toMupibError(error)
@@ -349,7 +349,7 @@ export class Wallet {
     this.#ending.abort()
     await Promise.allSettled([...this.#busy.values()])
     await shutDown(
-      () => this.#news.close(),
+      () => this.#context.news.close(),
       () => this.book.store.close(),
     )
   }
