@@ -1,11 +1,13 @@
 // `GET /members` at banks and auditors: passes on the authority's records to tills and wallets (member-news.ts).
 // Tills also learn from it that an auditor has lost its store, or that a bank may have.
 import type { FastifyInstance } from 'fastify'
+import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { limits } from '../../proto/limits.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { authorityKinds, type MemberBook, pageMax } from './member-book.ts'
 import { anyHex, count, countText, list, object, route } from './schemas.ts'
+import { atMost } from './timers.ts'
 
 /** How long a request waits for news, in milliseconds. */
 const waitMs = 30_000
@@ -43,17 +45,13 @@ export function addMemberRoute(server: FastifyInstance, book: MemberBook, lossOf
       const hasLoss = (): boolean =>
         query.recoveredAt !== undefined && ![0, Number(query.recoveredAt)].includes(lossOf())
       const hasNews = hasLoss() || authorityKinds.some(kind => book.head(kind).number > Number(query[kind]))
-      if (query.wait === '1' && !hasNews)
-        await new Promise<void>(resolve => {
-          const end = (): void => {
-            clearTimeout(timer)
-            forget()
-            resolve()
-          }
-          const timer = setTimeout(end, waitMs)
-          const forget = book.onChange(end)
-          reply.raw.once('close', end)
-        })
+      if (query.wait === '1' && !hasNews) {
+        const { promise: woken, resolve: wake } = withResolvers()
+        const forget = book.onChange(wake)
+        reply.raw.once('close', wake)
+        await atMost(waitMs, woken)
+        forget()
+      }
       const pages = authorityKinds.flatMap(kind => {
         const told = book.after(kind, Number(query[kind]))
         return told
