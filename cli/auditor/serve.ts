@@ -3,17 +3,11 @@ import { shutDown } from '../../node/shut-down.ts'
 import { peerIdOf } from '../../proto/peer-id.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import type { Output } from '../shared/output.ts'
-import { runOnce } from '../shared/run-file.ts'
-import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
 
 /** Runs the auditor until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
 export async function serveAuditor(output: Output, recover: boolean): Promise<void> {
   const home = openAuditorHome(output.dir)
-  await runOnce(home.runFile, () => serve(home, output, recover))
-}
-
-async function serve(home: AuditorHome, output: Output, recover: boolean): Promise<void> {
   const [{ askingLedger, serveParty }, { Auditor }, { createAuditorServer }, { auditorOperations }] = await Promise.all(
     [import('../shared/serve.ts'), import('./auditor.ts'), import('./service.ts'), import('./operations.ts')],
   )

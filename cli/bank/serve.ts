@@ -3,8 +3,7 @@ import { peerIdOf } from '../../proto/peer-id.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import type { Output } from '../shared/output.ts'
-import { runOnce } from '../shared/run-file.ts'
-import { type BankHome, openBankHome } from './home.ts'
+import { openBankHome } from './home.ts'
 import { issuePolicyOf } from './policy.ts'
 
 /** See `BankOptions`. */
@@ -14,12 +13,8 @@ export interface ServeOptions {
 }
 
 /** Runs the bank until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
-export async function serveBank(output: Output, options: ServeOptions): Promise<void> {
+export async function serveBank(output: Output, { recover = false, spending }: ServeOptions): Promise<void> {
   const home = openBankHome(output.dir)
-  await runOnce(home.runFile, () => serve(home, output, options))
-}
-
-async function serve(home: BankHome, output: Output, { recover = false, spending }: ServeOptions): Promise<void> {
   const [{ askingLedger, serveParty }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
     import('../shared/serve.ts'),
     import('./bank.ts'),

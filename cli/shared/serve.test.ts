@@ -57,7 +57,11 @@ it('does not simply advise another port, since the original of a copy may hold t
   const original = Fastify()
   onTestFinished(() => original.close())
   const { port } = new URL(await original.listen({ host: '127.0.0.1', port: 0 }))
-  const home = { name: 'bank', http: { host: '127.0.0.1', port: Number(port) } } as ServiceHome
+  const home = {
+    name: 'bank',
+    runFile: 'missing/run.json',
+    http: { host: '127.0.0.1', port: Number(port) },
+  } as ServiceHome
   await expect(serveParty(home, { progress: vi.fn() }, vi.fn())).rejects.toMatchObject({
     code: 'port_taken',
     hint: expect.stringContaining('another copy of bank, stop it first'),

@@ -8,6 +8,7 @@ import { checkUnexpired, type ServiceHome } from './actor-home.ts'
 import { blocksAfterLoss } from './member-follower.ts'
 import type { Output } from './output.ts'
 import type { PartyLog } from './party-log.ts'
+import { runOnce } from './run-file.ts'
 import { listen, requestError, runService, type Service } from './server.ts'
 import { addMetrics } from './service-metrics.ts'
 import { addCopyRoute } from './store-copies.ts'
@@ -18,22 +19,24 @@ export interface OpenParty extends Service {
   readonly title: string
 }
 
-/** Opens a party and runs it as `runService` does, with its log, metrics and copies of its store. */
+/** Opens a party and runs it as `runService` does, with its log, metrics and copies of its store. Throws like `runOnce`. */
 export async function serveParty(
   home: ServiceHome,
   output: Pick<Output, 'progress'>,
   open: (log: PartyLog) => Promise<OpenParty>,
 ): Promise<void> {
-  await checkPort(home)
-  checkUnexpired(home)
-  const log = createLog('info', home.name)
-  const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind))
-  logBugs(party.server, log)
-  addMetrics(party.server, home)
-  addCopyRoute(party.server, home)
-  await runService(party, home, http => {
-    log.info({ event: 'ready', http }, 'ready')
-    output.progress(`${party.title} answers at ${http}; Ctrl-C stops it`)
+  await runOnce(home.runFile, async () => {
+    await checkPort(home)
+    checkUnexpired(home)
+    const log = createLog('info', home.name)
+    const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind))
+    logBugs(party.server, log)
+    addMetrics(party.server, home)
+    addCopyRoute(party.server, home)
+    await runService(party, home, http => {
+      log.info({ event: 'ready', http }, 'ready')
+      output.progress(`${party.title} answers at ${http}; Ctrl-C stops it`)
+    })
   })
 }
 
