@@ -110,7 +110,8 @@ export function runningService(dir: string, role: PartyRole, folder?: string): R
 }
 
 /** Reads what every party's config has. The caller reads the rest and calls `end`. */
-function readParty(file: string, config: FieldReader, role: PartyRole, dir: string): PartyHome {
+function readParty(file: string, config: FieldReader, role: PartyRole): PartyHome {
+  const dir = besideFile(file, '.')
   const path = (name: string, fallback?: string): string => besideFile(file, config.text(name, fallback))
   const genesisFile = path('genesis')
   const keyFile = path('key')
@@ -134,56 +135,47 @@ function readParty(file: string, config: FieldReader, role: PartyRole, dir: stri
   return { role, name, dir, genesis, network, seed, key, certificate, fingerprint, roots, members, servicesFile, store }
 }
 
-function readService(file: string, config: FieldReader): Pick<ServiceHome, 'http' | 'runFile'> {
+function readService(file: string, config: FieldReader, role: PartyRole): ServiceHome {
+  const party = readParty(file, config, role)
   const fields = config.object('http')
   const http = { host: fields.text('host', '127.0.0.1'), port: fields.integer('port', 0, 65_535, 0) }
   fields.end()
-  return { http, runFile: besideFile(file, config.text('runFile', 'run.json')) }
+  return { ...party, http, runFile: besideFile(file, config.text('runFile', 'run.json')) }
 }
 
-/**
- * Opens a wallet's home; `readOwn` reads the role's own settings. Throws `bad_config`, `bad_genesis`, `bad_key`,
- * `bad_certificate`, `permission`.
- */
-export function openPartyHome<T>(
-  file: string,
-  role: PartyRole,
-  readOwn: (config: FieldReader, party: PartyHome) => T,
-): PartyHome & { readonly own: T } {
-  const config = readConfig(file)
-  const party = readParty(file, config, role, besideFile(file, '.'))
-  const own = readOwn(config, party)
+/** Reads a role's own settings. */
+type ReadOwn<T> = (config: FieldReader, party: PartyHome) => T
+
+/** Adds the role's own settings to a home, and checks that the config has nothing else. */
+function withOwn<H extends PartyHome, T>(home: H, config: FieldReader, readOwn: ReadOwn<T>): H & { readonly own: T } {
+  const own = readOwn(config, home)
   config.end()
-  return { ...party, own }
+  return { ...home, own }
+}
+
+/** Opens a wallet's home. Throws `bad_config`, `bad_genesis`, `bad_key`, `bad_certificate`, `permission`. */
+export function openPartyHome<T>(file: string, role: PartyRole, readOwn: ReadOwn<T>): PartyHome & { readonly own: T } {
+  const config = readConfig(file)
+  return withOwn(readParty(file, config, role), config, readOwn)
 }
 
 /** Opens the home of a party with an HTTP service. Throws like `openPartyHome`. */
 export function openServiceHome<T>(
   file: string,
   role: PartyRole,
-  readOwn: (config: FieldReader, party: PartyHome) => T,
+  readOwn: ReadOwn<T>,
 ): ServiceHome & { readonly own: T } {
-  let service: Pick<ServiceHome, 'http' | 'runFile'> | undefined
-  const party = openPartyHome(file, role, (config, party) => {
-    service = readService(file, config)
-    return readOwn(config, party)
-  })
-  return { ...party, ...service! }
+  const config = readConfig(file)
+  return withOwn(readService(file, config, role), config, readOwn)
 }
 
 /** Opens the home of a bank or an auditor. Throws like `openPartyHome`. */
-export function openActorHome<T>(
-  dir: string,
-  role: MemberRole,
-  readOwn: (config: FieldReader, party: PartyHome) => T,
-): ActorHome & { readonly own: T } {
+export function openActorHome<T>(dir: string, role: MemberRole, readOwn: ReadOwn<T>): ActorHome & { readonly own: T } {
   const file = partyConfigFile(dir, role)
-  let peersFile = ''
-  const service = openServiceHome(file, role, (config, party) => {
-    peersFile = besideFile(file, config.text('peers'))
-    return readOwn(config, party)
-  })
-  return { ...service, dir, role, peersFile }
+  const config = readConfig(file)
+  const service = readService(file, config, role)
+  const peersFile = besideFile(file, config.text('peers'))
+  return { ...withOwn(service, config, readOwn), dir, role, peersFile }
 }
 
 /** Throws `certificate_dead` if a party's own certificate has expired. Others would only hang up, or be blamed for it. */
