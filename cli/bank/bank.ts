@@ -418,7 +418,7 @@ export class Bank {
   /** Throws `no_account`. */
   async reputation(key: AccountId): Promise<Reputation> {
     if (!this.#context.accounts.account(key)) throw noAccountError(key)
-    return this.#reputations.of(key)
+    return this.#context.reputations.of(key)
   }
 
   /** Throws like `Reputations.report`. */

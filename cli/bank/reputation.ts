@@ -37,10 +37,6 @@ export class Reputations {
     this.#context = context
   }
 
-  of(key: AccountId): Promise<Reputation> {
-    return this.#context.reputations.of(key)
-  }
-
   /**
    * Lowers the client's reputation, once for each kind and channel, and returns the new one. `reporter` is the public
    * key of whoever brings the evidence. Throws `no_account`, `wrong_network`, `bad_proof`, `malformed`, `wrong_role`,
@@ -57,16 +53,16 @@ export class Reputations {
     if (isFormerKey(this.#context, key))
       throw new MupibError('bad_proof', `this key of ${account.name} was revoked or replaced`)
     if (terms.network !== home.network) throw new MupibError('wrong_network', 'a channel of another network')
-    if (reputations.has(key, { kind, channel })) return this.of(key)
+    if (reputations.has(key, { kind, channel })) return reputations.of(key)
     if (!this.#proves(evidence, channel, reporter))
       throw new MupibError('bad_proof', `this does not prove ${kind.replaceAll('_', ' ')}`)
     await this.#context.books.run(async () => {
       // a client could report itself on invented terms without end
-      if (reputations.has(key, { kind, channel }) || (await this.of(key)).reputation === 0) return
+      if (reputations.has(key, { kind, channel }) || (await reputations.of(key)).reputation === 0) return
       await this.#context.write([reputations.put(key, { kind, channel, time: Date.now() })])
       this.#context.log({ kind: 'misconduct', account: key, what: kind, channel })
     })
-    return this.of(key)
+    return reputations.of(key)
   }
 
   #proves({ kind, terms, material }: ReputationEvidence, channel: Digest, reporter: Uint8Array): boolean {
