@@ -2,7 +2,7 @@
 // waiting orders. Whatever interrupts this, repeating the order leads to the same tokens, once.
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
-import { stoppedError, TurnOfEach } from '../../node/turn.ts'
+import { SingleFlight, stoppedError, TurnOfEach } from '../../node/turn.ts'
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type SigningKey, signatureBytes } from '../../proto/keys.ts'
@@ -32,7 +32,7 @@ export class Issuing {
   readonly #policy: IssuePolicy
   /** Value of each token, in minor units. */
   readonly #value: bigint
-  readonly #making = new Map<string, Promise<void>>()
+  readonly #making = new SingleFlight<string, void>()
   /** A holder's orders take turns, so that others wait for at most one of them. */
   readonly #turns = new TurnOfEach<AccountId>()
   #orders: readonly Waiter[] = []
@@ -100,17 +100,13 @@ export class Issuing {
 
   /** Orders that arrive while a publication is being made share the next one. */
   #make(order: PaidOrder): Promise<void> {
-    const name = `${toHex(order.holder)}/${order.order}`
-    const known = this.#making.get(name)
-    if (known !== undefined) return known
-    const made = new Promise<void>((resolve, reject) => {
-      this.#orders = [...this.#orders, { ...order, resolve, reject }]
+    return this.#making.run(`${toHex(order.holder)}/${order.order}`, () => {
+      const made = new Promise<void>((resolve, reject) => {
+        this.#orders = [...this.#orders, { ...order, resolve, reject }]
+      })
+      void this.#makeWaiting()
+      return made
     })
-    this.#making.set(name, made)
-    const forget = (): void => void this.#making.delete(name)
-    made.then(forget, forget)
-    void this.#makeWaiting()
-    return made
   }
 
   async #makeWaiting(): Promise<void> {
