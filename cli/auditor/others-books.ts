@@ -129,7 +129,7 @@ export async function othersBooks(output: Output, audit: Audit): Promise<OthersB
   for (const name of partyNames(network, 'vendor'))
     try {
       const { salesOf } = await import('../vendor/operations.ts')
-      vendors.set(name, (await salesOf(network, name)) as unknown as SaleRow[])
+      vendors.set(name, await salesOf(network, name))
     } catch (error) {
       unchecked.push({ check: `what ${name} has delivered`, reason: toMupibError(error).message })
     }

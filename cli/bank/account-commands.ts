@@ -5,7 +5,7 @@ import { underWay } from '../shared/interrupt.ts'
 import { type Column, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import { naming } from './errors.ts'
-import type { AccountJson, StatementOfJson, StatementRowJson } from './json.ts'
+import type { AccountJson, BooksJson, StatementOfJson, StatementRowJson } from './json.ts'
 import { withBank } from './lazy.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
@@ -120,17 +120,7 @@ function addStatement(bank: Command): void {
 const statementText = ({ account, rows }: StatementOfJson): string =>
   `${account.role} ${account.name}, balance ${account.balance}\n${table(rows, rowColumns, 'nothing moved')}`
 
-interface BooksShown {
-  readonly entries: number
-  readonly accounts: { readonly count: number; readonly total: string }
-  readonly own: Readonly<Record<'cash' | 'tokens' | 'expired' | 'escrow', string>>
-  readonly check: { readonly sum: string; readonly holds: boolean; readonly faults: readonly string[] }
-  readonly outstandingTokens: readonly Readonly<
-    Record<'publication' | 'issued' | 'redeemed' | 'returned' | 'expired' | 'outstanding', number>
-  >[]
-}
-
-function booksText({ entries, accounts, own, check, outstandingTokens }: BooksShown): string {
+function booksText({ entries, accounts, own, check, outstandingTokens }: BooksJson): string {
   const head = pairs([
     ['entries', entries],
     ['accounts', `${accounts.count}, holding ${accounts.total}`],
@@ -144,7 +134,7 @@ function booksText({ entries, accounts, own, check, outstandingTokens }: BooksSh
   const numbers = ['publication', 'issued', 'redeemed', 'returned', 'expired', 'outstanding'] as const
   const columns = numbers.map(name => ({
     head: name,
-    cell: (row: BooksShown['outstandingTokens'][number]) => row[name],
+    cell: (row: BooksJson['outstandingTokens'][number]) => row[name],
     right: true,
   }))
   return `${head}\n\n${table(outstandingTokens.slice(-20), columns, 'no publications')}`
@@ -157,7 +147,7 @@ function addBooks(bank: Command): void {
     .examples('mupib bank books')
     .does(async output => {
       await withBank(output, async operations => {
-        const books = (await operations.books()) as unknown as BooksShown
+        const books = await operations.books()
         output.result(books, booksText)
         if (!books.check.holds) process.exitCode = 1
       })

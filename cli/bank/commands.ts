@@ -7,19 +7,12 @@ import { pairs, short, table } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import { addAccountCommands } from './account-commands.ts'
 import { naming } from './errors.ts'
+import type { PublicationJson } from './json.ts'
 import { withBank } from './lazy.ts'
 import type { ServeOptions } from './serve.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const argumentsModule = () => import('./arguments.ts')
-
-interface PublicationRow {
-  readonly publication: number
-  readonly tokens: number
-  readonly holders: number
-  readonly state: string
-  readonly payBy: string
-}
 
 /** Adds `bank` with its subcommands. */
 export function addBankCommands(program: Command): void {
@@ -95,7 +88,7 @@ function addPublish(bank: Command): void {
       const holder = options.holder === undefined ? undefined : keyOf(output.dir, options.holder)
       await withBank(output, async operations => {
         const handed = await operations.tokens(numberOf(publication, 'publication'), holder)
-        output.result(handed, ({ tokens }) => `${(tokens as unknown[]).length} tokens; --json prints them`)
+        output.result(handed, ({ tokens }) => `${tokens.length} tokens; --json prints them`)
       })
     })
 }
@@ -113,15 +106,14 @@ function addReturn(bank: Command): void {
       await withBank(output, async operations => {
         const back = await operations.takeBack(given)
         output.result(back, ({ refundedTokens, tokens, balance }) => {
-          const rows = tokens as { serial: string; verdict: string; reason: string }[]
-          const lines = table(rows, [
+          const lines = table(tokens, [
             { head: 'serial', cell: row => row.serial },
             { head: 'verdict', cell: row => row.verdict },
             { head: 'reason', cell: row => row.reason },
           ])
-          return `${lines}\n${refundedTokens} of ${rows.length} taken back; the account holds ${balance}`
+          return `${lines}\n${refundedTokens} of ${tokens.length} taken back; the account holds ${balance}`
         })
-        if (Number(back.refundedTokens) < (back.tokens as unknown[]).length) process.exitCode = exitCodes.refused
+        if (back.refundedTokens < back.tokens.length) process.exitCode = exitCodes.refused
       })
     })
 }
@@ -136,8 +128,7 @@ function addRedeem(bank: Command): void {
       const answers = readAnswers(file)
       await withBank(output, async operations => {
         output.result(await operations.redeem(answers), ({ results, balance }) => {
-          const rows = results as { record: string; user: string; tokens: number; amount: string; state: string }[]
-          const lines = table(rows, [
+          const lines = table(results, [
             { head: 'record', cell: row => short(row.record) },
             { head: 'user', cell: row => short(row.user) },
             { head: 'tokens', cell: row => row.tokens, right: true },
@@ -169,12 +160,12 @@ function addReading(bank: Command): void {
     .does(async output => {
       await withBank(output, async operations => {
         const [status, publications] = await Promise.all([operations.status(), operations.publications()])
-        output.result({ ...status, list: publications }, () => statusText(status, publications as never))
+        output.result({ ...status, list: publications }, () => statusText(status, publications))
       })
     })
 }
 
-function statusText(status: Record<string, unknown>, publications: readonly PublicationRow[]): string {
+function statusText(status: Record<string, unknown>, publications: readonly PublicationJson[]): string {
   const peers = status.peers as { connected: boolean }[]
   const newest = publications.slice(-20)
   const rows = table(

@@ -3,7 +3,7 @@
 import { toHex } from '../../proto/bytes.ts'
 import { proofToJson, type VerdictProof } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
-import type { Json } from '../shared/output.ts'
+import type { Json, Plain } from '../shared/output.ts'
 import { groupToJson } from '../shared/payment.ts'
 import type { AccountWithBalance, Bank, HandedOut } from './bank.ts'
 import type { Reputation } from './reputation-store.ts'
@@ -83,7 +83,7 @@ const csvCell = (cell: string): string => (/[",\r\n]/.test(cell) ? `"${cell.repl
 export const proofJson = (proof: VerdictProof): unknown => JSON.parse(proofToJson(proof))
 
 /** Formats tokens as handed to their holder. */
-export const handedOutToJson = ({ publication, tokens, proof }: HandedOut): Json => ({
+export const handedOutToJson = ({ publication, tokens, proof }: HandedOut) => ({
   publication,
   tokens: tokens.map(({ group, index, signature }) => ({
     group: groupToJson(group),
@@ -99,7 +99,7 @@ export const reputationToJson = ({ findings, ...rest }: Reputation): Json => ({
 })
 
 /** Formats a return with its verdicts and the holder's new balance. */
-export function returnedToJson(bank: Bank, { number, payload, record, tokens, refunded, balance }: Returned): Json {
+export function returnedToJson(bank: Bank, { number, payload, record, tokens, refunded, balance }: Returned) {
   return {
     return: number,
     digest: payload,
@@ -114,14 +114,17 @@ export function returnedToJson(bank: Bank, { number, payload, record, tokens, re
   }
 }
 
-export const publicationToJson = ({ issuedAt, payBy, expiry, ...rest }: PublicationSummary): Json => ({
+export type PublicationJson = ReturnType<typeof publicationToJson>
+export type BooksJson = Plain<ReturnType<typeof booksToJson>>
+
+export const publicationToJson = ({ issuedAt, payBy, expiry, ...rest }: PublicationSummary) => ({
   ...rest,
   issuedAt: isoTime(issuedAt),
   payBy: isoTime(payBy),
   expiry: isoTime(expiry),
 })
 
-export const booksToJson = ({ outstandingTokens, ...rest }: BooksReport): Json => ({
+export const booksToJson = ({ outstandingTokens, ...rest }: BooksReport) => ({
   ...rest,
   outstandingTokens: outstandingTokens.map(row => ({ ...row, expiry: isoTime(row.expiry) })),
 })

@@ -37,8 +37,11 @@ export function toJson(value: unknown, indent?: number): string {
   )
 }
 
-/** Converts a value to what a receiver of its JSON gets: amounts and bytes become text. */
-export const plain = <T = Json>(value: unknown): T => JSON.parse(toJson(value)) as T
+/** What a receiver of a value's JSON gets: amounts and bytes become text. */
+export type Plain<T> = T extends bigint | Uint8Array ? string : T extends object ? { [K in keyof T]: Plain<T[K]> } : T
+
+/** Converts a value to what a receiver of its JSON gets. */
+export const plain = <T>(value: T): Plain<T> => JSON.parse(toJson(value))
 
 // Otherwise, text from other parties could rewrite the reader's screen or reorder what is beside it.
 const escaped = (text: string, unsafe: RegExp): string =>
