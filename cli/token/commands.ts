@@ -62,6 +62,7 @@ export function addTokenCommands(program: Command): void {
     .command('proof <serial>')
     .description('the proof of a token\'s use from any validator, as a file that "mupib verify" checks')
     .option('--record <digest>', 'a token block or a return that holds it (default: the one that consumed it)')
+    .option('--payment <digest>', 'its use in this payment, if the record holds it in several')
     .option(...http)
     .option('--genesis <file>', 'genesis file to check by (default: that of --dir)')
     .examples(

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { zeroDigest } from '../../proto/hash.ts'
-import { answerToJson } from '../../proto/proof.ts'
+import { answerToJson, parseProof, verifyProof } from '../../proto/proof.ts'
+import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import * as http from '../shared/http.ts'
 import { Members } from '../shared/members.ts'
 import { forged, Scene, tokenPage } from '../testing/evidence.ts'
@@ -17,7 +18,7 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
   const dir = fs.mkdtempSync(join(tmpdir(), 'mupib-token-'))
   onTestFinished(() => fs.rmSync(dir, { recursive: true }))
   fs.writeFileSync(join(dir, 'genesis.json'), genesisToJson(ledger.genesis))
-  const [first, second] = scene.issue(3)
+  const [first, second, third] = scene.issue(3)
   scene.decide([scene.pay([first!]), forged(scene.pay([second!]), network)])
   const record = ledger.order.at(-1)!.digest
   const proof = answerToJson(ledger.answers.get(record)!)
@@ -46,6 +47,18 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
     [tokenPage('\ud800'), 'bank-1-1', /malformed/],
   ] as const)
     expect((await prove(answer, serial)).errors).toMatch(error)
+
+  // an auditor may put a payment that it has declined behind the one that spends its tokens again
+  scene.decide([scene.pay([third!]), scene.pay([first!, third!])])
+  const both = ledger.order.at(-1)!.digest
+  const answer = ledger.answers.get(both)!
+  const { payload } = decodeTransactionVerdict(answer.transactionLeaves[1]!)
+  const inPayment = (payment: string) =>
+    prove({ ...tokenPage(both), proof: answerToJson(answer) }, 'bank-1-2', '--payment', payment)
+  const later = verifyProof(parseProof((await inPayment(payload)).output), ledger.genesis)
+  expect(later).toMatchObject({ transaction: { payload }, token: { verdict: '10' } })
+  expect((await inPayment(zeroDigest)).errors).toMatch(/does not hold bank-1-2 in that payment/)
+  expect((await inPayment('5d1e')).errors).toMatch(/usage/)
 
   const bankOf = vi.spyOn(Members.prototype, 'bankOf').mockReturnValue(undefined)
   onTestFinished(() => bankOf.mockRestore())

@@ -18,6 +18,8 @@ import { publishedAt } from './show.ts'
 export interface ProofOptions {
   /** Digest of a token block or a return; by default of the one that consumed the token. */
   readonly record?: string
+  /** Digest of the payment, for a record that holds the token in several. */
+  readonly payment?: string
   readonly http?: string
   /** By default the directory's. */
   readonly genesis?: string
@@ -40,20 +42,23 @@ export async function proveToken(
   serial: string,
   onGap: (note: string) => void,
 ): Promise<unknown> {
-  const { record, genesis: file, ...asked } = options
+  const { record, payment, genesis: file, ...asked } = options
   if (record !== undefined && !isDigest(record)) throw new MupibError('usage', 'a record is named by 64 hex characters')
+  if (payment !== undefined && !isDigest(payment))
+    throw new MupibError('usage', 'a payment is named by 64 hex characters')
   const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
   const members = new Members(genesis)
   const named = parseSerial(serial)
+  const isNamed = hasSerial(members, named)
   const { proof, bank, http } = await askValidator(asked, async (http, limits) => {
     const digest = record ?? (await consumerAt(http, serial, limits))
     const answer = await readPage<{ proof?: unknown }>(http, `/records/${digest}`, limits)
     return proving(`the answer of ${http}`, () => {
       const certified = answerFromJson(answer.proof)
       const transactions = certified.transactionLeaves.map(decodeTransactionVerdict)
-      const place = placeOf(transactions, hasSerial(members, named))
-      if (!place) throw new Error(`record ${digest} does not hold ${serial}`)
-      if (!record && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
+      const place = placeOf(transactions, (token, of) => isNamed(token) && (!payment || of.payload === payment))
+      if (!place) throw new Error(`record ${digest} does not hold ${serial}${payment ? ' in that payment' : ''}`)
+      if (!record && !payment && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
       const text = proofToJson(createProof(certified, genesisHash(genesis), place))
       if (verifyProof(parseProof(text), genesis).record.record !== digest) throw new Error('it is about another record')
       return { proof: JSON.parse(text), bank: transactions[place.transaction]!.tokens[place.token]!.bank, http }
