@@ -73,6 +73,9 @@ describe('mupib', () => {
       'node status --htp x': "unknown option '--htp' [usage] (did you mean --http?)",
       'verify --genesis x': "missing required argument 'file' [usage] (mupib verify --help shows how)",
       'node check': "required option '--config <file>' not specified [usage] (mupib node check --help shows how)",
+      'token show -- -h': '"-h" is no serial [usage] (a serial looks like bank-12-7: bank, publication, index)',
+      'token proof x --record -V1': 'a record is named by 64 hex characters [usage]',
+      'token show x --dir -h': '--dir needs a value [usage] (if that is the value, write --dir=-h)',
       'token show x': '"x" is no serial [usage] (a serial looks like bank-12-7: bank, publication, index)',
     }
     const results = await Promise.all(Object.keys(refusals).map(args => mupib('--no-json', ...args.split(' '))))

@@ -1,7 +1,7 @@
 // The command line. The only file that puts commands together. A group of commands is loaded when it is used, and
 // what a command needs when it runs, so that help is quick.
 import { inspect } from 'node:util'
-import { CommanderError } from 'commander'
+import { CommanderError, type Option } from 'commander'
 import { version } from '../node/version.ts'
 import { MupibError } from '../proto/errors.ts'
 import { addCompletionCommand } from './shared/completion.ts'
@@ -134,7 +134,6 @@ export const groups: readonly Group[] = [
 export async function createProgram(wanted: string | 'all'): Promise<Command> {
   const program = new Command('mupib')
     .description('A permissioned peer-to-peer ledger for micro-payments: validators vote on every token a user spends.')
-    .version(version, '-V, --version')
     .option('--dir <dir>', `network or actor home (default: ${defaultDir})`)
     .option('--json', 'JSON on stdout (by itself where stdout is no terminal)')
     .option('--no-json', 'text on stdout, wherever it goes')
@@ -143,6 +142,8 @@ export async function createProgram(wanted: string | 'all'): Promise<Command> {
     .helpCommand('help [command...]', 'what a command does, with examples')
     .configureHelp({ showGlobalOptions: true })
     .showSuggestionAfterError()
+  // beside a command, any value that begins with -V would end it as a success before it has begun
+  if (!groups.some(({ name }) => name === wanted)) program.version(version, '-V, --version')
   program.examples(
     'mupib testnet up',
     'mupib testnet run purchases.csv',
@@ -188,11 +189,14 @@ function pathOf(command: Command): string {
   return command.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name()
 }
 
+/** Returns the options of a command and of those above it. */
+const optionsOf = ({ options, parent }: Command): Option[] => [...options, ...(parent ? optionsOf(parent) : [])]
+
+const flagsOf = ({ short, long }: Option): string[] => [short, long].filter(flag => flag !== undefined)
+
 /** Returns the first option that the command does not know. Commander would report a missing argument first. */
 function unknownOption(command: Command, args: readonly string[]): string | undefined {
-  const known = new Set(helpFlags)
-  for (let at: Command | null = command; at; at = at.parent)
-    for (const { short, long } of at.options) for (const flag of [short, long]) if (flag) known.add(flag)
+  const known = new Set([...helpFlags, ...optionsOf(command).flatMap(flagsOf)])
   return args.find(arg => /^--?[a-zA-Z]/.test(arg) && !known.has(arg.split('=')[0]!))
 }
 
@@ -206,12 +210,23 @@ function usageError(error: CommanderError, command: Command, args: readonly stri
   })
 }
 
+/** Throws `usage` if the flag may be the value of an option: a script would take the help for a success. */
+function hasHelpFlag(command: Command, args: readonly string[]): boolean {
+  const at = args.findIndex(arg => arg === '--' || helpFlags.includes(arg))
+  if (at < 0 || args[at] === '--') return false
+  const option = optionsOf(command).find(option => option.required && flagsOf(option).includes(args[at - 1]!))
+  if (!option) return true
+  throw new MupibError('usage', `${option.long} needs a value`, {
+    hint: `if that is the value, write ${option.long}=${args[at]}`,
+  })
+}
+
 async function run(args: readonly string[]): Promise<void> {
   const words = operandsOf(args)
-  const isHelp = words[0] === 'help' || helpFlags.some(flag => args.includes(flag))
   const operands = words[0] === 'help' ? words.slice(1) : words
   const program = await createProgram(operands[0] === 'completion' ? 'all' : (operands[0] ?? ''))
   const { command, stray } = resolve(program, operands)
+  const isHelp = words[0] === 'help' || hasHelpFlag(command, args)
   if (isHelp && stray === undefined) return command.outputHelp()
   // if a word is unknown, commander should say so instead of showing the help of the command above
   const plain = isHelp ? operands : args
