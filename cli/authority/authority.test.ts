@@ -34,6 +34,10 @@ it('no certificate is issued in the name of a service of another role', async ()
   const out = join(folder, 'shop')
   const issuing = issue({ dir: network.dir }, 'v1', { role: 'vendor', out, days: 1 })
   await expect(issuing).rejects.toEqual(withCode('name_taken'))
+  await issue({ dir: network.dir }, 'stall', { role: 'vendor', out: join(folder, 'stall'), days: 1 })
+  await expect(issue({ dir: network.dir }, 'stall', { role: 'auditor', out, days: 1 })).rejects.toEqual(
+    withCode('name_taken'),
+  )
 })
 
 it.each(['user', 'vendor'] as const)(

@@ -21,7 +21,7 @@ import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome
 import { admittedFor, knownMembers, memberNamed } from './members.ts'
 import { decidedMemberships, readPending, revokedCertificates } from './records.ts'
 import { givenByFile, givenByName, keyOf, oneOfEachKey, onLedger, othersAlive } from './revocable.ts'
-import { checkOwner, issuedFor, keepIssued, keysOf, personRoles, remember, replacedBy } from './users.ts'
+import { checkOwner, earlierKeys, issuedFor, issuedTo, keepIssued, personRoles, remember, replacedBy } from './users.ts'
 
 const dayMs = 86_400_000
 /** A new certificate starts a little in the past, so that clocks that are behind accept it at once. */
@@ -252,7 +252,7 @@ export async function renew(
       // an interrupted renewal has already made a certificate, which will do as well if it lasts about as long
       isMetBy: record =>
         ofKey.length > 1 &&
-        earlier.facts.notAfter > renewed.facts.notAfter - dayMs / 2 &&
+        Math.abs(earlier.facts.notAfter - renewed.facts.notAfter) < dayMs / 2 &&
         record.kind === 'membership' &&
         record.action === 'admit' &&
         record.certificate.fingerprint === earlier.facts.fingerprint,
@@ -283,6 +283,26 @@ function keyLeftIn(folder: string, isIssued: (key: Uint8Array) => boolean): Uint
   return key && isIssued(key) ? key : undefined
 }
 
+/** Throws `name_taken` if only services of other roles have this name. */
+function checkServiceName(home: AuthorityHome, role: Role, name: string): void {
+  // revoking frees a name that was issued by mistake, but a vendor keeps its own for the next key
+  const holdsName = ({ role, facts }: Certificate): boolean =>
+    role === 'vendor' || !revokedCertificates(home).includes(facts.fingerprint)
+  const roles = [
+    ...home.genesis.validators.filter(validator => validator.name === name).map(() => 'validator'),
+    ...knownMembers(home)
+      .filter(member => member.name === name)
+      .map(member => member.role),
+    ...(['bank', 'auditor', 'vendor'] as const).filter(each =>
+      issuedTo(home, each, name).some(({ certificate }) => holdsName(certificate)),
+    ),
+  ]
+  if (roles.length > 0 && !roles.includes(role))
+    throw new MupibError('name_taken', `${name} is a ${roles[0]} of this network`, {
+      hint: 'services are found by their names: choose another',
+    })
+}
+
 /**
  * Issues a certificate into a folder, with a new key beside it unless a public key is given. Writes nothing to the
  * ledger.
@@ -297,16 +317,8 @@ export async function issue(
     throw new MupibError('usage', `"${name}" is no name`, {
       hint: `at most ${limits.nameBytes} lower-case letters, digits, dots and dashes`,
     })
-  const named = [
-    ...home.genesis.validators.map(validator => ({ ...validator, role: 'validator' })),
-    ...knownMembers(home),
-  ]
-  // users serve nobody, so two of them may have the same name
-  const other = role === 'user' ? undefined : named.find(party => party.name === name && party.role !== role)
-  if (other)
-    throw new MupibError('name_taken', `${name} is a ${other.role} of this network`, {
-      hint: 'services are found by their names: choose another',
-    })
+  // users serve nobody, so they may have any name
+  if (role !== 'user') checkServiceName(home, role, name)
   const keyFile = join(out, 'key.json')
   const certificateFile = join(out, 'certificate.pem')
   const isIssued = (key: Uint8Array): boolean => issuedFor(home, role, name, key).length > 0
@@ -326,7 +338,7 @@ export async function issue(
     name,
     role,
     publicKey: new Uint8Array(key),
-    replacedKeys: keysOf(replaced),
+    replacedKeys: earlierKeys(home, replaced),
     notBefore: now - backdatedMs,
     notAfter: now + days * dayMs,
   })

@@ -24,7 +24,7 @@ import { Members } from '../shared/members.ts'
 import { identify, openAccount } from '../testing/bank.ts'
 import { userKey, writeHome } from '../testing/homes.ts'
 import { createWallet } from '../wallet/operations.ts'
-import { admit, end, issue, renew, revoke } from './authority.ts'
+import { admit, end, type IssueOptions, issue, renew, revoke } from './authority.ts'
 
 async function start() {
   const net = await createTestNetwork()
@@ -35,7 +35,7 @@ async function start() {
   fs.writeFileSync(path.join(folder, 'certificate.pem'), derToPem(net.genesis.roots[0]!.der))
   const asking = { dir: net.dir, limitMs: 20_000, progress: () => {} }
   let outs = 0
-  const issued = async (name: string, role: 'user' | 'auditor' | 'bank', key: Uint8Array) => {
+  const issued = async (name: string, role: IssueOptions['role'], key: Uint8Array) => {
     const out = path.join(net.dir, `out-${++outs}`)
     const { file, certificate } = await issue(asking, name, { role, days: 1, out, publicKey: toHex(key) })
     return { file: file!, fingerprint: certificate! }
@@ -205,6 +205,30 @@ it('with an old copy, a key that was revoked by its file is replaced by the next
   expect(readCertificateFile(next.file).replacedKeys).toEqual([toHex(publicKey)])
 })
 
+it.for([false, true])('so is a key that it had replaced, unless that went to another meanwhile: %s', async isTaken => {
+  const { asking, issued, copy } = await start()
+  const restore = copy()
+  const [first, second, third] = ['first', 'second', 'third'].map(name => userKey(name).publicKey)
+  await issued('alice', 'user', first!)
+  const forgotten = await issued('alice', 'user', second!)
+  restore()
+  if (isTaken) await issued('bob', 'user', first!)
+  await revoke(asking, forgotten.file, 'stolen')
+  const next = await issued('alice', 'user', third!)
+  expect(readCertificateFile(next.file).replacedKeys).toEqual((isTaken ? [second!] : [second!, first!]).map(toHex))
+  await expect(issued('carol', 'user', first!)).rejects.toMatchObject({ code: 'conflict' })
+})
+
+it('revoking frees the name of an auditor that was never admitted, but not that of a vendor', async () => {
+  const { asking, issued } = await start()
+  const asShop = (role: 'auditor' | 'vendor' | 'bank') => issued('shop', role, userKey(`shop as ${role}`).publicKey)
+  const mistake = await asShop('auditor')
+  await expect(asShop('vendor')).rejects.toMatchObject({ code: 'name_taken' })
+  await revoke(asking, mistake.file, 'wrong role')
+  await revoke(asking, (await asShop('vendor')).file, 'stolen')
+  await expect(asShop('bank')).rejects.toMatchObject({ code: 'name_taken' })
+})
+
 it("ends a member that a thief of the authority's key has admitted without a readable certificate", async () => {
   const { net, asking } = await start()
   const certificateDer = Uint8Array.of(1, 2, 3)
@@ -355,11 +379,11 @@ it('nor does any later command, although an old copy of the folder had forgotten
   expect(membersOn(net).isValid(second.fingerprint, Date.now())).toBe(false)
 })
 
-it('renew does not hand out the certificate of an interrupted renewal that ends much earlier', async () => {
+it.for([1, 5])('renew for 3 days does not hand out the certificate of an interrupted renewal for %i', async days => {
   const { net, asking } = await start()
-  await interrupted(net, () => renew(asking, 'bank', { days: 1 }))
+  await interrupted(net, () => renew(asking, 'bank', { days }))
   const { file } = await renew(asking, 'bank', { days: 3 })
-  expect(readCertificateFile(file).facts.notAfter).toBeGreaterThan(Date.now() + 2 * 86_400_000)
+  expect((readCertificateFile(file).facts.notAfter - Date.now()) / 86_400_000).toBeCloseTo(3)
 })
 
 it('renew does not go back to a replaced key when the newer one is revoked, but admitting it again does', async () => {

@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { makeFolder } from '../../node/storage/folders.ts'
-import { bytesEqual, toHex } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, certifiedKeys } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
@@ -34,18 +34,24 @@ export function issuedTo(home: Pick<AuthorityHome, 'folder'>, role: Role, name: 
     .map(file => ({ file: join(folder, file), certificate: readCertificateFile(join(folder, file)) }))
 }
 
-/**
- * Returns a person's certificates for other keys than this one. Throws `conflict` if one of them has replaced it,
- * `too_many`.
- */
+/** Returns a person's certificates for other keys than this one. Throws `conflict` if one of them has replaced it. */
 export function replacedBy(home: AuthorityHome, role: Role, name: string, publicKey: Uint8Array): Issued[] {
   const key = toHex(publicKey)
   const replaced = issuedTo(home, role, name).filter(({ certificate }) => toHex(certificate.facts.publicKey) !== key)
   if (replaced.some(({ certificate }) => certificate.replacedKeys.includes(key)))
     throw new MupibError('conflict', `${name} has a newer key, which replaced this one`, { field: 'publicKey' })
-  if (keysOf(replaced).length > limits.replacedKeys)
-    throw new MupibError('too_many', `${name} has had more than ${limits.replacedKeys} keys`)
   return replaced
+}
+
+/** Returns the keys of these certificates in hex, and those that only they still know of. Throws `too_many`. */
+export function earlierKeys(home: AuthorityHome, replaced: readonly Issued[]): string[] {
+  const inherited = replaced.flatMap(({ certificate: { role, name, replacedKeys } }) =>
+    replacedKeys.filter(key => mayOwn(home, role, name, bytesOfHex(key))),
+  )
+  const keys = [...new Set([...keysOf(replaced), ...inherited])]
+  if (keys.length > limits.replacedKeys)
+    throw new MupibError('too_many', `${replaced[0]!.certificate.name} has had more than ${limits.replacedKeys} keys`)
+  return keys
 }
 
 export const keysOf = (replaced: readonly Issued[]): string[] => [
@@ -88,10 +94,15 @@ export const issuedFor = (home: AuthorityHome, role: Role, name: string, key: Ui
 
 /** Stores a certificate that an old copy of the folder has forgotten, so that the next key replaces it and none revives it. */
 export function remember(home: AuthorityHome, certificate: Certificate): void {
-  const { role, name, facts } = certificate
-  const owner = ownerOf(home, facts.publicKey)
-  if (owner === undefined || owner === `${role} ${name}`) register(home, certificate)
+  const { role, name, facts, replacedKeys } = certificate
+  if (!mayOwn(home, role, name, facts.publicKey)) return
+  register(home, certificate)
+  for (const key of replacedKeys.map(bytesOfHex))
+    if (ownerOf(home, key) === undefined) writeOnce(ownerFile(home, key), `${role} ${name}\n`)
 }
+
+const mayOwn = (home: AuthorityHome, role: Role, name: string, key: Uint8Array): boolean =>
+  [undefined, `${role} ${name}`].includes(ownerOf(home, key))
 
 /** Returns the certificate's file. Throws `conflict` if its key is somebody else's. */
 function register(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate): string {
