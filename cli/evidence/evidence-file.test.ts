@@ -101,6 +101,7 @@ describe('evidence', () => {
     server.get('/evidence', { config: { access: 'anyone' } }, async () => [
       null,
       { id: 'x', ...votes },
+      { id: 'swapped', ...votes, first: votes.second, second: votes.first },
       { id: 'y', ...reuse },
     ])
     server.get('/findings', { config: { access: ['self'] } }, async () => [found, slander])
@@ -114,6 +115,7 @@ describe('evidence', () => {
         ['number_reuse', 'bank', 'bank', false],
         ['two_votes', 'validator-2', 'validator', false],
       ])
+      expect(await listEvidence({ dir: path.join(dir, 'none'), http, genesis: genesisFile })).toHaveLength(2)
       writeHome({ dir, genesis: scene.ledger.genesis } as TestNetwork, 'auditor')
       fs.writeFileSync(path.join(dir, 'services.json'), JSON.stringify({ auditor: http }))
       const listed = await listEvidence({ dir, http })

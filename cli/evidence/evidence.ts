@@ -55,10 +55,10 @@ interface KeptByValidator {
 
 /** Converts a validator's evidence to a file. */
 function fileOf(network: Digest, { type, guilty, first, second, kind, number }: KeptByValidator): object {
-  const file = { format: evidenceFormat, network, kind: type, certificates: [], first, second }
-  if (type !== 'number_reuse') return file
-  // validators that saw the records in opposite orders are witnesses of the same thing
-  return { ...file, signer: guilty, record: kind, number, ...(first > second && { first: second, second: first }) }
+  // validators that saw the two in opposite orders are witnesses of the same thing
+  const pair = first > second ? { first: second, second: first } : { first, second }
+  const file = { format: evidenceFormat, network, kind: type, certificates: [], ...pair }
+  return type === 'number_reuse' ? { ...file, signer: guilty, record: kind, number } : file
 }
 
 /**
@@ -128,6 +128,10 @@ async function keptByValidators(asked: AskedForEvidence, genesis: Genesis): Prom
 
 /** Returns the homes of the auditors in a network's directory, or the one in this directory. */
 export function auditorHomes(dir: string, genesis: Genesis, onGap?: AskedForEvidence['onGap']): PartyHome[] {
+  if (!statOf(dir)) {
+    onGap?.(`evidence may be missing: there is no ${dir}, so no auditor was asked`)
+    return []
+  }
   const inside = readdirSync(dir, { withFileTypes: true }).filter(entry => entry.isDirectory())
   const folders = [dir, ...inside.map(({ name }) => join(dir, name))]
   return folders.flatMap(folder => {
