@@ -258,7 +258,9 @@ export function PaymentView({ now, digest }: { now: Now; digest: string }) {
           ) : (
             <>
               <p class="note">
-                The ledger has not decided it yet: it waits until the user's block is full, or the auditor sends it.
+                {['approved', 'pending'].includes(purchase.answer)
+                  ? "The ledger has not decided it yet: it waits until the user's block is full, or the auditor sends it."
+                  : 'The auditor has not taken it, so it does not go to the ledger.'}
               </p>
               <p class="tokens">
                 {purchase.serials.map(serial => (
@@ -340,7 +342,7 @@ interface User extends Omit<UserRow, 'exposure' | 'risk'> {
   readonly history: readonly Step[]
   readonly risk?: {
     readonly exposure: Exposure
-    readonly history: readonly { readonly number: number; readonly tokens: number }[]
+    readonly history: readonly { readonly record: string; readonly tokens: number }[]
   }
 }
 
@@ -375,7 +377,7 @@ export function UserView({ now, name }: { now: Now; name: string }) {
   return (
     <Answered answer={answer}>
       {({ user, name: own, gamma, trust, blockSize, w0, model, history, risk }) => {
-        const tokens = new Map(risk?.history.map(({ number, tokens: spent }) => [number, spent]))
+        const tokens = new Map(risk?.history.map(({ record, tokens: spent }) => [record, spent]))
         return (
           <>
             <Card title={own ?? 'User'} note={<Hex of={user} />}>
@@ -406,7 +408,7 @@ export function UserView({ now, name }: { now: Now; name: string }) {
                   title="Spent before each verdict"
                   of={history}
                   first={0}
-                  read={step => tokens.get(step.block) ?? 0}
+                  read={step => tokens.get(step.record) ?? 0}
                   now={now.at}
                 />
               </div>
