@@ -1,5 +1,4 @@
 // `console`: shows a network in the browser.
-import { join } from 'node:path'
 import { aborted, interruptible } from '../shared/interrupt.ts'
 import { pairs } from '../shared/output.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
@@ -45,14 +44,20 @@ export function addConsoleCommand(program: Command): void {
     .option('--node <url>', 'where a validator answers; may be repeated (default: those of --dir)', gather, [])
     .option('--genesis <file>', 'genesis file to verify by (default: that of --dir)')
     .option('--port <port>', 'port of the page (default: the system chooses)', wholeNumber(1, 65_535), 0)
-    .examples('mupib console', 'mupib console --node http://127.0.0.1:4080 --genesis genesis.json')
+    .examples(
+      'mupib console',
+      'mupib console --node http://127.0.0.1:4080 --genesis genesis.json',
+      'mupib console --node http://127.0.0.1:4080 --dir auditor',
+    )
     .does(async (output, { node, genesis, port }: Options) => {
       const { openConsole } = await import('./console.ts')
-      const genesisFile = genesis ?? (node.length === 0 ? join(output.dir, 'genesis.json') : undefined)
+      const { genesisFileOf } = await import('../shared/files.ts')
+      // the default folder may hold another network than that of these validators
+      const dir = node.length === 0 || program.opts().dir !== undefined ? output.dir : undefined
+      const genesisFile = genesis ?? (dir === undefined ? undefined : genesisFileOf(dir))
       await interruptible(async signal => {
         const validators = await validatorsOf(output.dir, node)
-        const dir = node.length === 0 ? output.dir : undefined
-        const { url, close } = await openConsole({ validators, genesisFile, dir, port })
+        const { url, close } = await openConsole({ validators, genesisFile, dir, isByAddress: node.length > 0, port })
         output.result({ console: url }, () => pairs([['console', url]]))
         output.progress('open this address in a browser on this machine; Ctrl-C ends it')
         await aborted(signal)

@@ -21,6 +21,8 @@ export interface ConsoleOptions {
   readonly genesisFile: string | undefined
   /** Folder with the keys of own services. */
   readonly dir: string | undefined
+  /** True if the validators are not those in that folder. */
+  readonly isByAddress?: boolean
   readonly port?: number
   readonly extension?: ConsoleExtension
 }
@@ -43,7 +45,7 @@ const validatorPages = ['/blocks', '/blocks/:height', '/records/:digest'] as con
 
 /** Starts the console. Throws `port_taken`, `bad_genesis`. */
 export async function openConsole(options: ConsoleOptions): Promise<ConsoleServer> {
-  const { validators, genesisFile, dir, port = 0, extension } = options
+  const { validators, genesisFile, dir, isByAddress = dir === undefined, port = 0, extension } = options
   const genesis = genesisFile === undefined ? undefined : readGenesis(genesisFile)
   const checkNetwork = genesisFile === undefined ? undefined : watchGenesis(genesisFile)
   const watch = new Watch(validators)
@@ -70,8 +72,8 @@ export async function openConsole(options: ConsoleOptions): Promise<ConsoleServe
       })
       extension?.addRoutes(api)
       addValidatorPages(api, validators)
-      const asked = dir === undefined ? { dir: '.', nodes: validators.flatMap(({ http }) => http() ?? []) } : { dir }
-      addLookups(api, auditors, asked, genesisFile)
+      const given = isByAddress && { nodes: validators.flatMap(({ http }) => http() ?? []) }
+      addLookups(api, auditors, { dir: dir ?? '.', ...given }, genesisFile)
     },
   })
   return {

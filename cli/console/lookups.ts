@@ -49,7 +49,7 @@ async function askAll(auditors: readonly PartyHome[], path: string, field: strin
 
 const noKeyError = (): MupibError =>
   new MupibError('not_found', 'only auditors know this, and no key of one is at hand', {
-    hint: 'start the console with --dir and the folder of an auditor',
+    hint: 'start the console with --node and a validator, and with --dir and the folder of an auditor',
   })
 
 /** The record that decided a payment; undefined while none has. */
