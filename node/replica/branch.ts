@@ -8,16 +8,8 @@ import { isAlive, type Moment, signerOf } from '../ledger/members.ts'
 import { headOf, listMembers, sequenceName, sequenceOfRecord } from '../ledger/queries.ts'
 import { Rehearsal } from '../ledger/rehearsal.ts'
 import type { ExpectedCost } from '../ledger/signature-memo.ts'
-import type { StateDraft as LedgerDraft } from '../ledger/state.ts'
 import type { RecordSequence } from '../mempool/mempool.ts'
-import type { StateDraft, StateView } from '../storage/state-tree.ts'
-
-/** Adapts a store draft to the ledger's rules, with roots as hex. */
-export const ledgerDraft = (draft: StateDraft): LedgerDraft => ({
-  get: key => draft.get(key),
-  put: (key, value) => draft.put(key, value),
-  root: () => Buffer.from(draft.root()).toString('hex'),
-})
+import type { StateView } from '../storage/state-tree.ts'
 
 /** An unfinalized block of a branch, and the total length of its records. */
 interface Unfinalized {
@@ -59,7 +51,7 @@ export class Branch {
   /** Creates a rehearsal for a block proposed now. `now` in milliseconds. */
   rehearsal(now: number): Rehearsal {
     const at = this.#next(now)
-    return new Rehearsal(ledgerDraft(this.view.fork()), at, at.time - this.#header.time - this.#quietMs)
+    return new Rehearsal(this.view.fork(), at, at.time - this.#header.time - this.#quietMs)
   }
 
   /**

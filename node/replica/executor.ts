@@ -21,7 +21,7 @@ import { isLastingRow } from '../ledger/rows.ts'
 import type { Mempool, RecordSequence } from '../mempool/mempool.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { createStateTree, emptyStateRoot, type StateTree, type StateView } from '../storage/state-tree.ts'
-import { Branch, ledgerDraft } from './branch.ts'
+import { Branch } from './branch.ts'
 import {
   abridgingOperation,
   type ChainStore,
@@ -79,7 +79,7 @@ const unexecutable = (digest: Digest, reason: string): Input => ({ type: 'unexec
 export function genesisState(genesis: Genesis, database: Database): { root: Digest; operations: WriteOp[] } {
   const tree = createStateTree(database, emptyStateRoot)
   const draft = tree.final.fork()
-  initialState(genesis, ledgerDraft(draft))
+  initialState(genesis, draft)
   const view = draft.seal()
   return { root: toHex(view.root), operations: tree.commit(view).ops }
 }
@@ -262,7 +262,7 @@ export class Executor {
     // A parent that is neither final nor executed here has lost, so nobody needs this block any more.
     if (!parent || parentTime === undefined) return undefined
     const draft = parent.fork()
-    const result = executeBlock(ledgerDraft(draft), header, parentTime, records, this.most)
+    const result = executeBlock(draft, header, parentTime, records, this.most)
     if ('invalid' in result) return unexecutable(digest, result.invalid)
     const history = this.#historyAfter(header.parent)
     const outcome = outcomeOf(result.verdictRoot, result.stateRoot, toHex(historyRoot(history)))

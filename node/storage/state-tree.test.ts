@@ -110,7 +110,7 @@ describe('root', () => {
             rows.set(key, value)
             expect(draft.get(toKey(key))).toEqual(toRow(value))
           }
-          expect(draft.root()).toEqual(naiveRoot(rows))
+          expect(draft.root()).toBe(Buffer.from(naiveRoot(rows)).toString('hex'))
         }
         expect(draft.seal().root).toEqual(naiveRoot(rows))
       }),

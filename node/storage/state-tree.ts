@@ -2,8 +2,9 @@
 // Overlays form a tree, because two blocks may have the same parent. Committing one makes its path the final state
 // and invalidates its rivals. state-pages.ts defines pages and hashes, state-base.ts reads the final state.
 // Everything here is synchronous, like execution.
-import { toLatin1 } from '../../proto/bytes.ts'
+import { toHex, toLatin1 } from '../../proto/bytes.ts'
 import { assert } from '../../proto/errors.ts'
+import type { Digest } from '../../proto/hash.ts'
 import type { Database, WriteOp } from './database.ts'
 import { type Row, StateBase, type StateCacheOptions } from './state-base.ts'
 import {
@@ -53,7 +54,7 @@ export interface StateDraft extends StateReader {
   /** Sets a row. The caller must not change key or row afterwards. */
   put(key: Uint8Array, row: Uint8Array): void
   /** Returns the root over all rows so far. */
-  root(): Uint8Array
+  root(): Digest
   /** Ends the draft and returns an immutable view. */
   seal(): StateView
 }
@@ -223,8 +224,8 @@ class Draft implements StateDraft {
     this.#changed.set(toLatin1(key), { key, row })
   }
 
-  root(): Uint8Array {
-    return fromText(this.#apply())
+  root(): Digest {
+    return toHex(fromText(this.#apply()))
   }
 
   seal(): StateView {

@@ -20,11 +20,11 @@ export const validatorBugs: readonly PlantedBug[] = [
     'every other node runs the last two token blocks of a ledger block the other way round',
     change(
       executor,
-      '    const result = executeBlock(ledgerDraft(draft), header, parentTime, records, this.most)',
+      '    const result = executeBlock(draft, header, parentTime, records, this.most)',
       `    const [last, before] = records.toReversed()
     const areFree = last && before && last.record.kind === before.record.kind && last.record.signer !== before.record.signer
     const order = areFree && process.pid % 2 === 0 && BUG ? [...records.slice(0, -2), last, before] : records
-    const result = executeBlock(ledgerDraft(draft), header, parentTime, order, this.most)`,
+    const result = executeBlock(draft, header, parentTime, order, this.most)`,
     ),
   ),
   bugInDeath(
