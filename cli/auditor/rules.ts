@@ -26,8 +26,8 @@
 import { assert } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
+import type { SequenceHead } from '../../proto/records.ts'
 import type { Refusal, TransactionVerdict } from '../../proto/verdict.ts'
-import type { Head } from '../shared/sequence.ts'
 import { limitAt, noWorth, sumWorth, totalOf, type UserLimit, type Worth } from './exposure.ts'
 
 /** Why a payment is declined. Scripts and vendors rely on these words. */
@@ -95,7 +95,7 @@ export interface EarlyChecking {
 
 export interface UserState<P> {
   /** The last decided block of this auditor for the user. */
-  readonly last: Head
+  readonly last: SequenceHead
   /** W. */
   readonly blockSize: number
   readonly queue: readonly OpenPayment<P>[]
@@ -148,7 +148,7 @@ export type Effect<P> =
   | { readonly type: 'settle'; readonly payment: OpenPayment<P> }
   | { readonly type: 'submit'; readonly block: OpenBlock<P> }
   /** The block is now the newest decided one. */
-  | { readonly type: 'advance'; readonly last: Head }
+  | { readonly type: 'advance'; readonly last: SequenceHead }
   /** The ledger refused the block, so its number is free. */
   | { readonly type: 'discard'; readonly block: OpenBlock<P> }
   /** Too many payments are held. Nothing was accepted, and the vendor may try again. */
@@ -175,7 +175,7 @@ export interface Credit<P> {
 const unlimited: Credit<unknown> = { roomFor: () => limits.amount, mustWait: () => false, hasShare: () => true }
 
 export function createUserState<P>(
-  last: Head,
+  last: SequenceHead,
   blockSize: number,
   limit: UserLimit,
   early?: EarlyChecking,
@@ -354,7 +354,7 @@ function isDue<P>(state: UserState<P>): boolean {
 function decided<P>(state: UserState<P>, { digest, transactions }: UserEvent<P> & { type: 'decided' }): Step<P> {
   const { block } = state
   assert(block !== undefined && transactions.length === block.payments.length, 'a verdict on the open block')
-  const last: Head = { number: block.number, digest }
+  const last: SequenceHead = { number: block.number, digest }
   const effects: Effect<P>[] = [{ type: 'advance', last }]
   for (const payment of block.payments) effects.push({ type: 'drop', payment })
   if (block.pending) {

@@ -4,12 +4,12 @@ import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
+import type { SequenceHead } from '../../proto/records.ts'
 import { decodeRecord, type SignedRecord, type TokenBlock, type TrustTerms } from '../../proto/records.ts'
 import { decodeTransactionVerdict, type TransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/client-messages.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
 import { drop, listRows, put } from '../shared/rows.ts'
-import type { Head } from '../shared/sequence.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import { PaymentStore } from './payment-store.ts'
 import type { OpenPayment } from './rules.ts'
@@ -38,7 +38,7 @@ const givenUpBit = 2 ** 31
 /** An auditor's state for one user. */
 export interface KeptUser {
   readonly terms: TrustTerms
-  readonly last: Head
+  readonly last: SequenceHead
   /** Position of this auditor's last block among the user's blocks of all auditors; 0 if there is none. */
   readonly lastSequence: number
 }

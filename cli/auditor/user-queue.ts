@@ -1,8 +1,8 @@
 // One user's queue at the auditor, with what belongs to it: created, restored from the store, and its blocks as records.
 import { layOutTokens } from '../../node/ledger/form.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
+import type { SequenceHead } from '../../proto/records.ts'
 import { type SignedRecord, signRecord, type TokenBlock, type TrustTerms } from '../../proto/records.ts'
-import type { Head } from '../shared/sequence.ts'
 import { factsOf } from './check.ts'
 import type { AuditorHome, Context } from './context.ts'
 import type { UserLimit } from './exposure.ts'
@@ -25,7 +25,11 @@ export interface User {
 }
 
 /** Creates an empty queue. */
-export function newQueue({ members, own }: AuditorHome, last: Head, { blockSize, terms }: KeptTrust): QueueState {
+export function newQueue(
+  { members, own }: AuditorHome,
+  last: SequenceHead,
+  { blockSize, terms }: KeptTrust,
+): QueueState {
   const { tokenValue = 1n } = members.find('bank', own.bank) ?? {}
   const limit: UserLimit = { amount: own.userLimit ?? BigInt(terms.w0) * tokenValue, w0: terms.w0 }
   return createUserState<TakenPayment>(last, blockSize, limit, own.early)

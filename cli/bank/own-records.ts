@@ -5,14 +5,13 @@ import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import type { LedgerRecord, SignedRecord } from '../../proto/records.ts'
+import type { LedgerRecord, SequenceHead, SignedRecord } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import { lostRecords } from '../shared/decided-records.ts'
 import {
   appendToSequence,
   checkAgainstLedger,
   decideInSequence,
-  type Head,
   nextInSequence,
   type OwnSequence,
   oldCopyHint,
@@ -65,20 +64,20 @@ export class OwnRecords {
    * Compares the sequences with the ledger. With `recover`, an old copy of a store continues from the ledger's last
    * record. Returns the ledger's last records as they were compared. Throws `store_behind`, `unreachable`.
    */
-  async resume(recover: boolean): Promise<Record<SequenceKind, Head>> {
+  async resume(recover: boolean): Promise<Record<SequenceKind, SequenceHead>> {
     const heads = await Promise.all(sequenceKinds.map(kind => this.#client.sequenceHead(kind)))
     for (const [i, kind] of sequenceKinds.entries()) {
       if (recover) await this.#goOnFrom(kind, heads[i]!)
       checkAgainstLedger(this.#sequences[kind], heads[i]!, `${kind} records that were signed here`)
     }
-    return Object.fromEntries(sequenceKinds.map((kind, i) => [kind, heads[i]])) as Record<SequenceKind, Head>
+    return Object.fromEntries(sequenceKinds.map((kind, i) => [kind, heads[i]])) as Record<SequenceKind, SequenceHead>
   }
 
   /**
    * Continues from the ledger's last record if that is unknown here: open records were decided, or their number belongs to
    * another.
    */
-  async #goOnFrom(kind: SequenceKind, head: Head): Promise<void> {
+  async #goOnFrom(kind: SequenceKind, head: SequenceHead): Promise<void> {
     const { open, decided } = this.#sequences[kind]
     if (head.number <= decided.number || open.some(({ digest }) => digest === head.digest)) return
     // That a record is not decided has no proof, but the head proves all that it descends from.
@@ -155,7 +154,7 @@ export class OwnRecords {
   }
 
   /** Resolves once an open record is decided or void. Throws why it stays open, such as `stopped`. */
-  #untilClosed(kind: SequenceKind, { number, digest }: Head): Promise<unknown> {
+  #untilClosed(kind: SequenceKind, { number, digest }: SequenceHead): Promise<unknown> {
     const closed = this.submit(kind, number).catch((error: unknown) => {
       if (this.#isOpen(kind, digest)) throw error
     })

@@ -3,9 +3,8 @@
 import type { LedgerClient } from '../../node/client/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
-import type { Publication, Return, SignedRecord } from '../../proto/records.ts'
+import type { Publication, Return, SequenceHead, SignedRecord } from '../../proto/records.ts'
 import { lostRecords } from '../shared/decided-records.ts'
-import type { Head } from '../shared/sequence.ts'
 import { lostIssueEvent } from './accounts.ts'
 import type { Context } from './context.ts'
 import { claimLostTokens } from './lost-tokens.ts'
@@ -23,7 +22,7 @@ async function missingRecords<T extends Publication | Return>(
   { records }: Context,
   client: LedgerClient,
   kind: T['kind'],
-  newest: Head,
+  newest: SequenceHead,
 ): Promise<LostRecord<T>[]> {
   const lost: LostRecord<T>[] = []
   for await (const { signed, decided } of lostRecords<T>(client, kind, newest, number => !records.record(kind, number)))
@@ -39,7 +38,7 @@ export async function recoverIssued(
   context: Context,
   client: LedgerClient,
   returns: Returns,
-  heads: Readonly<Record<SequenceKind, Head>>,
+  heads: Readonly<Record<SequenceKind, SequenceHead>>,
 ): Promise<void> {
   const publications = await missingRecords<Publication>(context, client, 'publication', heads.publication)
   for (const lost of publications) await takeUpPublication(context, lost)

@@ -4,9 +4,9 @@ import { clientSettings } from '../../node/client/settings.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
+import type { SequenceHead } from '../../proto/records.ts'
 import { decodeRecord, type LedgerRecord, type SignedRecord } from '../../proto/records.ts'
 import { unlessAborted } from './interrupt.ts'
-import type { Head } from './sequence.ts'
 
 /** Records fetched at once. */
 const fetchedAtOnce = 64
@@ -58,7 +58,7 @@ export async function lostRecord<T extends LedgerRecord>(
 export async function* lostRecords<T extends LedgerRecord>(
   client: LedgerClient,
   kind: T['kind'],
-  head: Head,
+  head: SequenceHead,
   isWanted: (number: number) => boolean,
 ): AsyncGenerator<Awaited<ReturnType<typeof lostRecord<T>>>> {
   for (let { number, digest } = head; number > 0 && isWanted(number); number--) {

@@ -5,16 +5,12 @@
 //    use a number twice.
 import { assert, MupibError } from '../../proto/errors.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
-
-export interface Head {
-  readonly number: number
-  readonly digest: Digest
-}
+import type { SequenceHead } from '../../proto/records.ts'
 
 export interface OwnSequence {
-  readonly decided: Head
+  readonly decided: SequenceHead
   /** Consecutive numbers after the decided one. */
-  readonly open: readonly Head[]
+  readonly open: readonly SequenceHead[]
 }
 
 export const emptySequence: OwnSequence = { decided: { number: 0, digest: zeroDigest }, open: [] }
@@ -34,7 +30,7 @@ export function decideInSequence(
   sequence: OwnSequence,
   digest: Digest,
   isRefused: boolean,
-): { readonly sequence: OwnSequence; readonly voided: readonly Head[] } {
+): { readonly sequence: OwnSequence; readonly voided: readonly SequenceHead[] } {
   const first = sequence.open[0]
   assert(first?.digest === digest, 'records of one stream are decided in order')
   if (isRefused) return { sequence: { ...sequence, open: [] }, voided: sequence.open }
@@ -46,7 +42,7 @@ export const oldCopyHint =
   'bring back the newest copy of the store; or, if there is none, run its "serve" command with --recover (a bank also with --no-spending, until its debits are booked again)'
 
 /** Compares a sequence with the ledger's last record. Throws `store_behind` (N3). */
-export function checkAgainstLedger(sequence: OwnSequence, ledger: Head, what: string): void {
+export function checkAgainstLedger(sequence: OwnSequence, ledger: SequenceHead, what: string): void {
   const own = [sequence.decided, ...sequence.open].find(head => head.number === ledger.number)
   // if the ledger seems to be behind, the validators that answered are still catching up
   if (ledger.number < sequence.decided.number || own?.digest === ledger.digest) return
