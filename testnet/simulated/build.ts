@@ -34,7 +34,6 @@ const forOurs: Readonly<Record<string, string>> = {
   child_process: 'child-process.ts',
   fs: 'fs.ts',
   'fs/promises': 'fs-promises.ts',
-  'lru-cache': 'lru-cache.ts',
   os: 'os.ts',
   path: 'path.ts',
   pino: 'pino.ts',
