@@ -1,8 +1,9 @@
 // Checks that metrics follow Prometheus' conventions, with its own tool if it is installed.
 import { execFileSync, spawnSync } from 'node:child_process'
+import { Registry } from 'prom-client'
 import { afterAll, expect, it } from 'vitest'
 import type { Commit } from '../replica/executor.ts'
-import { Metrics } from './metrics.ts'
+import { Metrics, measureProgram } from './metrics.ts'
 
 const metrics = new Metrics({
   name: 'v1',
@@ -29,6 +30,14 @@ it('what counts is a counter called _total, and nothing else is', async () => {
   for (const [name, type] of types) expect([name, name!.endsWith('_total')]).toEqual([name, type === 'counter'])
   expect(text).toMatch(/^mupib_gossip_skipped_total 6$/m)
   expect(text).toMatch(/^mupib_client_budget_spent{client="auditor"} 0.25$/m)
+})
+
+it('measures its process only once, however many programs have run in it', () => {
+  const other = new Registry()
+  measureProgram(other, { name: 'bank', role: 'bank', state: () => 'running', storeBytes: async () => 0 })
+  const name = 'nodejs_gc_duration_seconds'
+  expect(other.getSingleMetric(name)).toBeDefined()
+  expect(other.getSingleMetric(name)).toBe(metrics.registry.getSingleMetric(name))
 })
 
 it('counts final blocks since the start, also fetched ones, for which the core has no effect', async () => {

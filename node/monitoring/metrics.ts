@@ -15,12 +15,22 @@ interface Measured {
   storeBytes(): Promise<number>
 }
 
+/** Made once: they cannot be stopped, and would keep a timer and all the memory of each validator that has run here. */
+let ofProcess: prometheus.Metric[] | undefined
+
+function measureProcess(): prometheus.Metric[] {
+  const register = new prometheus.Registry()
+  prometheus.collectDefaultMetrics({ register })
+  // gauges with names of counters, which Prometheus' own checker refuses
+  for (const what of ['handles', 'requests', 'resources']) register.removeSingleMetric(`nodejs_active_${what}_total`)
+  return register.getMetricsAsArray().map(({ name }) => register.getSingleMetric(name)!)
+}
+
 /** Adds the metrics of every program: identity, state, store size, and the usual ones of a Node process. */
 export function measureProgram(registry: prometheus.Registry, { name, role, state, storeBytes }: Measured): void {
   const registers = [registry]
-  prometheus.collectDefaultMetrics({ register: registry })
-  // gauges with names of counters, which Prometheus' own checker refuses
-  for (const what of ['handles', 'requests', 'resources']) registry.removeSingleMetric(`nodejs_active_${what}_total`)
+  ofProcess ??= measureProcess()
+  for (const metric of ofProcess) registry.registerMetric(metric)
   new prometheus.Gauge({
     name: 'mupib_info',
     help: 'Always 1; its labels say what runs',
