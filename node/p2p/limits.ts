@@ -69,7 +69,6 @@ export const networkLimits = {
    * Head start of the peer with the smaller id, when it is added and after a disconnect, so that two peers rarely
    * dial each other at once.
    */
-  redialPoliteStartMs: 500,
   redialPoliteMs: 100,
   /** A connection that was shorter than this does not reset the back-off. */
   redialStableMs: 1_000,

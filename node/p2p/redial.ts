@@ -45,8 +45,8 @@ export function createRedialer(options: RedialerOptions): Redialer {
   const slowTimers = new Set<NodeJS.Timeout>()
   let isStopped = false
 
-  const politeMs = (peerId: string, headStartMs: number): number =>
-    options.isMutual && peerId < host.peerId ? headStartMs * (1 + random()) : 0
+  const politeMs = (peerId: string): number =>
+    options.isMutual && peerId < host.peerId ? networkLimits.redialPoliteMs * (1 + random()) : 0
 
   const schedule = (peerId: string, target: Target, pauseMs: number): void => {
     clearTimeout(target.timer)
@@ -117,7 +117,7 @@ export function createRedialer(options: RedialerOptions): Redialer {
       // does not redial in a tight loop if a peer accepts connections and drops them at once
       const wasStable = performance.now() - target.connectedAt >= networkLimits.redialStableMs
       if (wasStable) target.backoff.reset()
-      schedule(peerId, target, politeMs(peerId, networkLimits.redialPoliteMs) + (wasStable ? 0 : target.backoff.next()))
+      schedule(peerId, target, politeMs(peerId) + (wasStable ? 0 : target.backoff.next()))
     },
   })
 
@@ -134,7 +134,7 @@ export function createRedialer(options: RedialerOptions): Redialer {
     }
     targets.set(peerId, target)
     if (host.isConnected(peerId)) target.connectedAt = performance.now()
-    schedule(peerId, target, politeMs(peerId, networkLimits.redialPoliteStartMs))
+    schedule(peerId, target, politeMs(peerId))
   }
 
   return {
