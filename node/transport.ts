@@ -47,7 +47,7 @@ export interface TransportOptions {
   readonly peersFile: string
   roleOf(peerId: string): PeerRole | undefined
   /** Returns the receiver of what validators send. It is created later, because it sends through the transport. */
-  replica(): Pick<Replica, 'linkUp' | 'receive' | 'announced' | 'gossiped' | 'answer'>
+  replica(): Pick<Replica, 'linkUp' | 'peerReachable' | 'receive' | 'announced' | 'gossiped' | 'answer'>
   openSession(session: Session): SessionHandlers
   onLink(peer: number, up: boolean): void
   /** A message was refused with this code. */
@@ -106,6 +106,7 @@ export class Transport implements Peers {
       host,
       random,
       onRequest: (peerId, bytes) => this.#onRequest(peerId, bytes),
+      onReachable: () => this.#options.replica().peerReachable(),
     })
     this.#sessions = await createSessionServer({ host, onSession: session => this.#options.openSession(session) })
     this.#gossip = await createGossip({

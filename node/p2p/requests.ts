@@ -25,6 +25,8 @@ export interface RequestsOptions {
    * `too_large` also cost the peer points.
    */
   onRequest: (peerId: string, request: Uint8Array) => Promise<Uint8Array>
+  /** One more peer can be asked. */
+  onReachable?: () => void
 }
 
 export interface RequestOptions {
@@ -186,7 +188,10 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
       queueFramesMax: networkLimits.requestsOutgoing,
       onFrame: frame => onAnswer(peerId, frame),
     }),
-    onUp: peerId => waitingByPeer.set(peerId, new Map()),
+    onUp(peerId) {
+      waitingByPeer.set(peerId, new Map())
+      options.onReachable?.()
+    },
     onDown(peerId, end) {
       const waiting = waitingByPeer.get(peerId)
       waitingByPeer.delete(peerId)

@@ -313,8 +313,12 @@ export class Replica {
   /** Call this when a link to a validator comes up. */
   linkUp(peer: number): void {
     this.#loop.pushFrom(peer, { type: 'linkUp', peer })
-    this.#fetcher.wake()
     this.announcements.linkUp(peer)
+  }
+
+  /** Call this when one more validator can be asked. Requests have a stream of their own, which opens after the link. */
+  peerReachable(): void {
+    this.#fetcher.wake()
   }
 
   /** Handles a consensus message. Throws `bad_signature`. */

@@ -239,6 +239,7 @@ export class Validator implements End {
 
   linkUp(peer: Validator): void {
     this.replica?.linkUp(peer.index)
+    this.replica?.peerReachable()
   }
 
   /** Takes a record of a client, who may leave it to this validator to pass it on, or one that was gossiped. */
