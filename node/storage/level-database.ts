@@ -338,6 +338,8 @@ class LevelStore implements LevelDatabase {
         }
       }
     } catch (error) {
+      // closing the store ends its iterators with an error, which is no sign of damage
+      this.#assertOpen()
       throw toStoreError(error, this.location, 'store_corrupt')
     } finally {
       await iterator.close()

@@ -71,6 +71,7 @@ class MemoryStore implements MemoryDatabase {
     for (const [text, stored] of found) {
       const key = toBytes(text)
       yield [key, read(key, stored)]
+      this.#assertOpen()
     }
   }
 

@@ -112,6 +112,14 @@ export function describeDatabase(
       expect(await database.approximateSize()).toBeLessThan(10_000)
     })
 
+    test('a scan that is cut off by closing has stopped, and reports no damage', async () => {
+      await database.write([put(key(1), bytes(1))], synced)
+      const scan = async (): Promise<void> => {
+        for await (const _row of database.iterate({ gte: key(1), lt: key(2) })) await database.close()
+      }
+      await expect(scan()).rejects.toMatchObject({ code: 'stopped' })
+    })
+
     test('after close everything is refused; writes under way are finished first', async () => {
       const writing = database.write([put(key(1), bytes(1))], synced)
       await database.close()
