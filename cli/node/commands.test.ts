@@ -94,3 +94,7 @@ it('status refuses an address or a run file that is none', () => {
     expect(() => addressesOf({ dir })).toThrow('is not what a running process writes')
   }
 })
+
+it('a path that is too long for the system is bad input, and no bug', async () => {
+  expect((await run('node', 'status', '--dir', 'x'.repeat(300))).errors).toMatch(/bad_input/)
+})

@@ -78,6 +78,8 @@ export function toMupibError(error: unknown): MupibError {
     case 'ENOENT':
     case 'ENOTDIR':
     case 'EISDIR':
+    case 'ENAMETOOLONG':
+    case 'ELOOP':
       return new MupibError('bad_input', `no such file: ${what}`, { cause: error })
     default:
       return new MupibError('bug', message, {
