@@ -40,6 +40,8 @@ export function lastLogLines({ logFile }: Actor, count: number, fromByte = 0): s
 function logReader({ name, logFile }: Actor): () => LogLine[] {
   let offset = sizeOf(logFile)
   return () => {
+    // it was emptied or rotated
+    if (sizeOf(logFile) < offset) offset = 0
     const gained = bytesFrom(logFile, offset)
     offset += gained.lastIndexOf('\n') + 1
     const lines = gained.toString('utf8').split('\n').slice(0, -1)
