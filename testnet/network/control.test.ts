@@ -1,15 +1,17 @@
 // Finding and ending processes: by their command line and nothing else, the deaf and the paused included.
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { writeRunFile } from '../../cli/shared/run-file.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { killActor, killUnder, pauseActor, stopActor, stopNetwork } from './control.ts'
 import { type Actor, networkFiles } from './folders.ts'
+import { upNetwork } from './network.ts'
 import { processesOf } from './process-table.ts'
 import { killStrays } from './strays.ts'
 
@@ -57,6 +59,23 @@ describe('processesOf', () => {
     expect(processesOf(first!)).toEqual([])
     expect(processesOf(second!)).toEqual([expect.objectContaining({ pid: child.pid, paused: false })])
   })
+
+  test.skipIf(['ps', 'lsof'].some(tool => spawnSync(tool, ['-v']).error))(
+    'tells networks apart without /proc',
+    async () => {
+      const actor = v1()
+      const [own] = await Promise.all([bystander(actor.command), bystander(actor.command, idle, home)])
+      const looks = vi.spyOn(process.getBuiltinModule('fs'), 'existsSync').mockReturnValue(false)
+      syncBuiltinESMExports()
+      try {
+        expect(processesOf(actor)).toMatchObject([{ pid: own.pid }])
+        expect(looks).toHaveBeenCalledWith('/proc/self/cmdline')
+      } finally {
+        looks.mockRestore()
+        syncBuiltinESMExports()
+      }
+    },
+  )
 
   test('sees that a process is paused', async () => {
     const actor = v1()
@@ -124,6 +143,17 @@ test('stopNetwork reaps what a crashed runner left, without any file that names 
   expect([...endings.values()]).toEqual(files.actors.map(() => 'stopped'))
   expect(await signals).toEqual(left.map(() => 'SIGTERM'))
   expect([...(await stopNetwork(files)).values()]).toEqual(files.actors.map(() => 'absent'))
+})
+
+test('a network that was renamed does not stop the one that has its name now', async () => {
+  const [dir, old] = [path.join(home, 'net'), path.join(home, 'old')]
+  const first = await upNetwork(dir, { validators: 1, clients: false }, () => {})
+  await killActor(v1())
+  fs.renameSync(dir, old)
+  fs.cpSync(old, dir, { recursive: true })
+  const { pid } = await bystander(v1().command)
+  await first.stop()
+  expect(processesOf(v1())).toMatchObject([{ pid }])
 })
 
 describe.skipIf(process.platform !== 'linux')('a process is found', () => {

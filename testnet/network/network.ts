@@ -343,7 +343,10 @@ async function startNetwork(
   }
   const processes = new Map<string, StartedProcess>()
   const onStarted = (started: StartedProcess): void => void processes.set(started.actor.name, started)
+  const { ino } = fs.statSync(network.dir)
   const stop = async (): Promise<void> => {
+    // the folder was renamed, and another network has its name; the own processes end with their owner
+    if (networkExists(network.dir) && fs.statSync(network.dir).ino !== ino) return unlock()
     // vendors may have joined meanwhile
     await stopNetwork(networkExists(network.dir) ? openNetwork(network.dir) : network)
     fs.rmSync(attachedFile(network), { force: true })

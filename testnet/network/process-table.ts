@@ -1,6 +1,6 @@
 // Which processes of this machine belong to a network: told by what they run and where, so that a process id that the system gave
 // to somebody else is never signalled, and a process that no file names any more is still found.
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -18,8 +18,8 @@ export interface ProcessEntry {
   readonly node: readonly string[]
   /** What follows `mupib` there. */
   readonly mupib: readonly string[]
-  /** Its working directory, which follows a folder that is renamed and stays known when the folder is deleted. Undefined if there is no /proc. */
-  readonly workingDir: string | undefined
+  /** Its working directory, which follows a folder that is renamed and stays known when the folder is deleted. */
+  readonly workingDir: string
 }
 
 const isMupib = (argument: string): boolean => /^mupib(\.js)?$/.test(path.basename(argument))
@@ -72,12 +72,22 @@ export function listProcesses(): ProcessEntry[] {
       .flatMap(name => procEntry(Number(name)) ?? [])
   }
   const output = execFileSync('ps', ['-axo', 'pid=,state=,args='], { encoding: 'utf8', maxBuffer: 64 * 1024 * 1024 })
-  return output.split('\n').flatMap(line => {
+  const entries = output.split('\n').flatMap(line => {
     const match = /^\s*(\d+)\s+(\S+)\s+(.*)$/.exec(line)
     const given = argumentsOf(match?.[3]?.split(' ') ?? [])
     if (!match || !given || match[2]!.startsWith('Z')) return []
-    return [{ pid: Number(match[1]), paused: match[2]!.startsWith('T'), ...given, workingDir: undefined }]
+    return [{ pid: Number(match[1]), paused: match[2]!.startsWith('T'), ...given }]
   })
+  const dirs = workingDirsOf(entries.map(({ pid }) => pid))
+  return entries.flatMap(entry => (dirs.has(entry.pid) ? { ...entry, workingDir: dirs.get(entry.pid)! } : []))
+}
+
+/** Asks `lsof`. Leaves out processes that have ended or are somebody else's. */
+function workingDirsOf(pids: readonly number[]): Map<number, string> {
+  if (pids.length === 0) return new Map()
+  const { stdout, error } = spawnSync('lsof', ['-a', '-d', 'cwd', '-Fpfn', '-p', pids.join()], { encoding: 'utf8' })
+  if (error) throw error
+  return new Map([...stdout.matchAll(/^p(\d+)\nfcwd\nn(.+)$/gm)].map(([, pid, dir]) => [Number(pid), dir!]))
 }
 
 /** The value of an option, given as `--name value` or `--name=value`. */
@@ -102,7 +112,7 @@ export const canonical = (file: string): string => {
 }
 
 /** The folders whose config a process may have been started with, wherever they are by now: a service also takes the network's folder. */
-function foldersOf({ mupib, workingDir = '' }: ProcessEntry, kind: string): string[] {
+function foldersOf({ mupib, workingDir }: ProcessEntry, kind: string): string[] {
   const config = optionOf(mupib, '--config')
   if (config !== undefined) return [path.resolve(workingDir, path.dirname(config))]
   const dir = path.resolve(workingDir, optionOf(mupib, '--dir') ?? defaultDir)
@@ -136,10 +146,10 @@ export function processesUnder(folder: string): ProcessEntry[] {
   const { dir, base } = path.parse(path.resolve(folder))
   // what was deleted has no real path, but its parent has one
   const root = path.join(canonical(dir), base)
-  return listProcesses().filter(entry => {
-    const place = entry.workingDir ?? foldersOf(entry, 'validator')[0]!
-    return lasting.includes(commandOf(entry)[1] ?? '') && `${place}${path.sep}`.startsWith(root + path.sep)
-  })
+  return listProcesses().filter(
+    entry =>
+      lasting.includes(commandOf(entry)[1] ?? '') && `${entry.workingDir}${path.sep}`.startsWith(root + path.sep),
+  )
 }
 
 /** Signals a process and the helpers it started (it leads a process group of its own). False if it is gone. */
