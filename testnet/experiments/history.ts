@@ -255,7 +255,7 @@ export type Seen =
   /** An operator has paid for a payment that a lost store had approved under a retired key. Its tokens go into no block. */
   | { readonly type: 'doubted'; readonly payment: string }
   /** At the end: what should have come to its end by then and did not. */
-  | { readonly type: 'unfinished'; readonly what: string }
+  | { readonly type: 'unfinished'; readonly what: string; readonly isShutdown?: true }
   /** The auditor's insurance book at the end, in minor units as decimal strings. */
   | {
       readonly type: 'insurance'

@@ -116,8 +116,8 @@ export async function runSeed(search: Search, seed: number, print?: Print): Prom
   return play(seed, await scenarioOf(seed, search), search.bug, print)
 }
 
-/** Every so many seeds one schedule is run twice, which must come to the same (I13). */
-const repeatEvery = { consensus: 100, system: 25 } as const
+/** Every so many seeds one schedule is run twice, which must come to the same (I13). Primes, so that all kinds are. */
+const repeatEvery = { consensus: 97, system: 23 } as const
 
 /** Runs the schedule of a seed as a search does: now and then twice. */
 export async function checkSeed(search: Search, seed: number, print?: Print): Promise<Outcome> {

@@ -1,4 +1,6 @@
 // An experiment in a simulated world: the engine for real processes runs in it as it is, and so does everything that it starts.
+
+import { toJson } from '../../cli/shared/output.ts'
 import type { EngineOptions, EngineRun } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/manifest.ts'
 import { realEngine } from '../experiments/real/engine.ts'
@@ -63,6 +65,8 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
   if (failure) throw failure.error
   if (!result)
     throw new Error(`the experiment does not end in ${Math.round(scheduler.now)} ms and ${scheduler.events} events`)
+  // chance from outside would change these, and perhaps no time or length
+  for (const [digest] of toJson(result.history).matchAll(/[0-9a-f]{64}/g)) scheduler.note(digest)
   return {
     ...result,
     engine: 'simulated',

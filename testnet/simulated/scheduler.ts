@@ -233,9 +233,9 @@ export class Scheduler {
     return runningLife?.party.scheduler === this ? Math.max(this.#now, runningLife.busyUntil) : this.#now
   }
 
-  /** Every hundredth seed has real signatures. */
+  /** Every 97th seed has real signatures: a prime, because the last digits choose the kind of schedule. */
   get signsWithHashes(): boolean {
-    return this.#seed % 100 !== 0
+    return this.#seed % 97 !== 0
   }
 
   /** Returns when work of so many milliseconds is done that can begin at this time; undefined if computing takes no time. */

@@ -190,7 +190,8 @@ export class Field {
   }
 
   #noteEnding(name: string, ending: Ending): void {
-    if (ending === 'killed') this.#recorder.see({ type: 'unfinished', what: `${name} does not end when it is told to` })
+    if (ending === 'killed')
+      this.#recorder.see({ type: 'unfinished', what: `${name} does not end when it is told to`, isShutdown: true })
   }
 
   pause(name: string): Promise<void> {

@@ -238,6 +238,11 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
   ],
   [
     'comes to its end',
+    'a shutdown even then',
+    isOver => [fault('revoke', 'auditor'), { type: 'unfinished', what: 'v1', ...(isOver && { isShutdown: true }) }],
+  ],
+  [
+    'comes to its end',
     'a payment at a till that has its store',
     isOver => [
       alice,

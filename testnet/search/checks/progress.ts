@@ -27,9 +27,10 @@ const askedAgainMs = 2 * pauses.capMs
 /** I9: with everybody back, nothing stays open. A bank or an auditor that stays revoked may leave something. */
 const allFinished: Checker = run => {
   const inquiry = new Inquiry('I9', 'what was begun comes to its end')
-  if (revokedIn(run).some(name => /^(bank|auditor)/.test(name))) return inquiry.finding()
+  const mayStayOpen = revokedIn(run).some(name => /^(bank|auditor)/.test(name))
+  for (const { what, isShutdown } of eventsOf(run, 'unfinished')) if (isShutdown || !mayStayOpen) inquiry.broken(what)
+  if (mayStayOpen) return inquiry.finding()
   inquiry.checked = 1
-  for (const { what } of eventsOf(run, 'unfinished')) inquiry.broken(what)
   const honest = new Set([...eventsOf(run, 'user')].flatMap(({ user, isHonest }) => (isHonest ? [user] : [])))
   const harmed = harmedIn(run)
   // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later

@@ -22,7 +22,7 @@ async function broken(seeds: readonly number[], search: Partial<Search> = {}): P
 }
 
 describe('no schedule breaks a rule', () => {
-  test('with faults of all kinds, and every hundredth with Ed25519 signatures', async () => {
+  test('with faults of all kinds, and every 97th with Ed25519 signatures', async () => {
     expect(await broken(seedsFrom(91, 20))).toEqual([])
   })
 

@@ -158,18 +158,23 @@ class Schedule implements World {
       for (let view = 1; view <= views; view++)
         this.scheduler.after((view * healMs) / views, undefined, () => this.#join(view))
     })
-    const isBroken = (): boolean => this.#violations.length > 0
     const onError = (error: unknown): void =>
       this.#violate('bug', error instanceof Error ? error.stack! : String(error))
     process.on('unhandledRejection', onError)
     try {
-      await this.scheduler.run({ until: healMs, isDone: isBroken, eventsMax })
+      await this.#runUntil(healMs)
       const height = this.#height()
-      const recovery = isBroken() ? undefined : await this.#recover(records)
+      const recovery = this.#violations.length > 0 ? undefined : await this.#recover(records)
       return this.#result(height, recovery)
     } finally {
       process.off('unhandledRejection', onError)
     }
+  }
+
+  /** I9: not even faults may keep validators busy without end. */
+  async #runUntil(until: number): Promise<void> {
+    const end = await this.scheduler.run({ until, isDone: () => this.#violations.length > 0, eventsMax })
+    if (end === 'events') this.#violate('I9', 'too many events')
   }
 
   #submitAll(): SignedRecord[] {
@@ -256,7 +261,7 @@ class Schedule implements World {
 
   async #leaveAlone(sound: readonly Validator[], timeouts: HealingTimeouts): Promise<void> {
     // those that were down have no work until they have read their stores
-    await this.scheduler.run({ until: this.scheduler.now + 100 })
+    await this.#runUntil(this.scheduler.now + 100)
     timeouts.follow()
     // one that may not sign has no timer, and hears of a lost finalization only with the next block
     const voters = sound.filter(one => !this.#faults.hasLostStore(one))
