@@ -4,8 +4,12 @@ import { createServer } from 'node:http'
 import { connect, Server } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { systemRandom } from '../../node/p2p/backoff.ts'
+import { wholeRange } from '../../node/storage/database.ts'
+import { openLevelDatabase } from '../../node/storage/level-database.ts'
+import { storeIn } from './replaced/level-database.ts'
 import { currentScheduler } from './scheduler.ts'
 
+export { noiseCrypto } from '../../node/p2p/noise-crypto.ts'
 export { Scheduler } from './scheduler.ts'
 
 /** Waits in every way, and tells what it saw. */
@@ -72,4 +76,34 @@ export function endIdleServer(count: number, how: 'close' | 'die', onClose: (con
       socket.on('close', () => onClose(connection)).resume()
       socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n')
     }, 10 + connection)
+}
+
+/** Lets a server die, and writes to it once its end has arrived. Reports the events of the socket. */
+export function writeToTheDead(onEvent: (name: string) => void): void {
+  const at = { port: 8080, allowHalfOpen: true }
+  const scheduler = currentScheduler()!
+  const life = scheduler.party('server').start()
+  scheduler.after(0, life, () => new Server({}, () => setTimeout(() => life.end(), 100)).listen(at))
+  setTimeout(() => {
+    const socket = connect(at).resume()
+    for (const name of ['end', 'error']) socket.on(name, () => onEvent(name))
+    socket.on('end', () => socket.write('anybody there?'))
+  }, 10)
+}
+
+/** Scans a new store during a write, closes it during one that fails, and opens it again. Tells what it saw. */
+export async function strainStore(folder: string) {
+  const open = () => openLevelDatabase(folder, { genesisHash: new Uint8Array(32) })
+  const store = await open()
+  const put = (key: number) =>
+    store.write([{ type: 'put', key: Uint8Array.of(key), value: Uint8Array.of(0) }], { sync: true })
+  await put(1)
+  const written = put(2)
+  let isOvertaken = false
+  for await (const _row of store.iterate(wholeRange)) isOvertaken = store.has(Uint8Array.of(2))
+  await written
+  storeIn(folder)!.fault = 'store_write_failed'
+  const ends = await Promise.all([put(3), store.close(), put(4)].map(step => step.catch(({ code }) => code)))
+  storeIn(folder)!.fault = undefined
+  return { isOvertaken, ends, isKept: (await open()).has(Uint8Array.of(3)) }
 }

@@ -55,6 +55,31 @@ describe('the simulated build', () => {
     expect(second).toEqual(first)
   })
 
+  it('ends the connections of a dead process in good order, and resets them at the next packet', async () => {
+    const events: string[] = []
+    await inWorld(({ writeToTheDead }) => writeToTheDead(name => events.push(name)))
+    expect(events).toEqual(['end', 'error'])
+  })
+
+  it('has stores that are as unkind as LevelDB', async () => {
+    const runs: ReturnType<Fixture['strainStore']>[] = []
+    await inWorld(({ strainStore }) => runs.push(...Array.from({ length: 30 }, (_, at) => strainStore(`/store-${at}`))))
+    const seen = await Promise.all(runs)
+    for (const { ends } of seen) expect(ends).toEqual(['store_write_failed', undefined, 'stopped'])
+    for (const chance of ['isOvertaken', 'isKept'] as const)
+      expect(new Set(seen.map(run => run[chance])), chance).toEqual(new Set([true, false]))
+  })
+
+  it('refuses a packet of Noise with another nonce, handshake or key', async () => {
+    const { noiseCrypto } = await loadSimulated<Fixture>('testnet/simulated/build.fixture.ts')
+    const [own, other] = [Uint8Array.of(1), Uint8Array.of(2)]
+    const open = noiseCrypto.chaCha20Poly1305Decrypt.bind(null, noiseCrypto.chaCha20Poly1305Encrypt(own, own, own, own))
+    expect(open(own, own, own)).toEqual(own)
+    expect(() => open(other, own, own)).toThrow()
+    expect(() => open(own, other, own)).toThrow()
+    expect(() => open(own, own, other)).toThrow()
+  })
+
   it('plants bugs, and refuses those that do not fit', async () => {
     const file = 'node/p2p/backoff.ts'
     const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: '7' }]

@@ -30,7 +30,6 @@ const everywhere: Readonly<Record<string, string>> = {
 
 /** Others, and modules of ours, for our sources alone. */
 const forOurs: Readonly<Record<string, string>> = {
-  '@chainsafe/libp2p-noise': 'noise.ts',
   child_process: 'child-process.ts',
   fs: 'fs.ts',
   'fs/promises': 'fs-promises.ts',
@@ -38,6 +37,7 @@ const forOurs: Readonly<Record<string, string>> = {
   path: 'path.ts',
   pino: 'pino.ts',
   'prom-client': 'prom-client.ts',
+  'node/p2p/noise-crypto.ts': 'noise-crypto.ts',
   'node/storage/level-database.ts': 'level-database.ts',
   'proto/locks/bls.ts': 'bls.ts',
   'proto/sodium.ts': 'sodium.ts',

@@ -7,7 +7,11 @@ export interface Attachment {
   copy(): Attachment
 }
 
+/** Counts across worlds, because they share what modules have cached about files. */
+let inodes = 0
+
 export class File {
+  readonly inode = ++inodes
   readonly mode: number
   attachment: Attachment | undefined
   #chunks: Buffer[] = []

@@ -37,6 +37,7 @@ function statsOf(entry: Entry) {
   const isFile = entry instanceof File
   return {
     size: isFile ? entry.size : 0,
+    ino: isFile ? entry.inode : 0,
     mode: entry.mode,
     isFile: () => isFile,
     isDirectory: () => !isFile,
@@ -121,13 +122,6 @@ export function readSync(descriptor: number, into: Buffer, offset: number, lengt
 export const fstatSync = (descriptor: number) =>
   descriptor === 1 ? { isFile: () => false } : statsOf(openFile(descriptor))
 export const fsyncSync = (): void => {}
-export const chmodSync = (): void => {}
-
-export function truncateSync(given: Place, length: number): void {
-  const { files, place } = own(given)
-  const file = files.file(place, 'open')
-  file.bytes = file.bytes.subarray(0, length)
-}
 
 export function renameSync(from: Place, to: Place): void {
   const { files, place } = own(from)

@@ -1,5 +1,5 @@
-// node/storage/level-database.ts of the simulated build: stores in memory, each of which a file in its folder stands for. Writes take a moment,
-// and a process that ends in the middle leaves the first of them.
+// node/storage/level-database.ts of the simulated build: stores in memory, each of which a file in its folder stands for. Scans and writes take
+// a moment, and a process that ends in the middle of some writes leaves the first of them.
 
 import type { Random } from '../../../consensus/random.ts'
 import { type Database, verifyValues, type WriteOp } from '../../../node/storage/database.ts'
@@ -14,6 +14,9 @@ import { resolve } from './path.ts'
 
 /** Milliseconds that a write takes until it is on the disk, or handed to the system. */
 const writeMs = { synced: 1.5, unsynced: 0.05 }
+
+/** Most reads of a scan take far less, but some let a synced write or a request overtake them. */
+const readMsMax = 4
 
 /** What keeps a disk from being written. */
 export type DiskFault = 'disk_full' | 'store_write_failed'
@@ -95,7 +98,9 @@ class OpenDatabase implements LevelDatabase {
   /** Begun and not on the disk, oldest first. */
   readonly #writing = new Set<Write>()
   #failure: MupibError | undefined
-  #isClosed = false
+  /** The write whose sync failed, if the next process will find it all the same. */
+  #unconfirmed: Write['ops'] | undefined
+  #closed: Promise<void> | undefined
   #lastWriteAt = 0
 
   constructor(location: string, stored: StoredDatabase) {
@@ -118,9 +123,25 @@ class OpenDatabase implements LevelDatabase {
     return this.get(key) !== undefined
   }
 
-  iterate(options: Parameters<Database['iterate']>[0]): AsyncIterable<[Uint8Array, Uint8Array]> {
+  /** As on LevelDB, the rows are those from when it began, and it takes one read to get them and one to find their end. */
+  async *iterate(options: Parameters<Database['iterate']>[0]): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
-    return this.#stored.rows.iterate(options)
+    let count = 0
+    for await (const row of this.#stored.rows.iterate(options)) {
+      if (count++ === 0) await this.#read()
+      yield row
+    }
+    await this.#read()
+  }
+
+  #read(): Promise<void> {
+    this.#assertOpen()
+    const scheduler = currentScheduler()!
+    // consensus alone, whose scenario files give exact times from a validator's start on
+    if (scheduler.settling === 'promises') return Promise.resolve()
+    return new Promise(done =>
+      scheduler.after(readMsMax * (scheduler.random.uint32() / 2 ** 32) ** 4, this.#life, done),
+    )
   }
 
   write(ops: readonly WriteOp[], { sync }: { readonly sync: boolean }): Promise<void> {
@@ -143,6 +164,8 @@ class OpenDatabase implements LevelDatabase {
 
   async #apply({ ops, sync }: Write): Promise<void> {
     const { fault } = this.#stored
+    if (fault === 'store_write_failed' && !this.#failure && currentScheduler()!.random.chance(0.5))
+      this.#unconfirmed = ops
     if (fault) this.#failure ??= new MupibError(fault, `the store ${this.location} cannot be written`)
     if (this.#failure) throw this.#failure
     await this.#stored.write(ops, sync)
@@ -153,7 +176,13 @@ class OpenDatabase implements LevelDatabase {
     const { random } = currentScheduler()!
     const begun = [...this.#writing]
     for (const write of begun.slice(0, random.below(begun.length + 1))) this.#apply(write).catch(() => {})
-    if (this.#stored.owner === this.#life) this.#stored.owner = undefined
+    if (this.#stored.owner === this.#life) this.#release()
+  }
+
+  #release(): void {
+    if (this.#unconfirmed) void this.#stored.write(this.#unconfirmed, false)
+    this.#unconfirmed = undefined
+    this.#stored.owner = undefined
   }
 
   async compact(): Promise<void> {}
@@ -162,15 +191,18 @@ class OpenDatabase implements LevelDatabase {
     return this.#stored.rows.approximateSize()
   }
 
-  async close(): Promise<void> {
-    if (this.#isClosed) return
-    if (this.#writing.size > 0) await this.write([], { sync: true }).catch(() => {})
-    this.#isClosed = true
-    this.#stored.owner = undefined
+  close(): Promise<void> {
+    this.#closed ??= this.#finish()
+    return this.#closed
+  }
+
+  async #finish(): Promise<void> {
+    if (this.#writing.size > 0) await this.write([], { sync: false }).catch(() => {})
+    this.#release()
   }
 
   #assertOpen(): void {
-    if (this.#isClosed) throw new MupibError('stopped', `store ${this.location} is closed`)
+    if (this.#closed !== undefined) throw new MupibError('stopped', `store ${this.location} is closed`)
   }
 }
 

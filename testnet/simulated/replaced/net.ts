@@ -1,5 +1,5 @@
 // node:net of the simulated build: TCP on the loopback interface of the simulated machine. Bytes take a moment and keep their order; a process
-// that ends has its connections reset.
+// that ends has its connections closed.
 
 import { EventEmitter } from 'node:events'
 import * as real from 'node:net'
@@ -105,7 +105,9 @@ export class Socket extends Duplex {
     this.#life = life
     this.ref()
     life?.onEnd(() => {
-      if (!this.#isGone) this.#transmit('reset')
+      // as on Linux: unless something is unread, the peer cannot tell a crash from an orderly end
+      if (!this.#isGone) this.#transmit(this.#heldBytes > 0 ? 'reset' : 'end')
+      this.#isGone = true
     })
   }
 
@@ -147,6 +149,7 @@ export class Socket extends Duplex {
     if (packet !== 'reset') this.#life?.step()
     if (this.#life?.isAlive === false) return
     this.#transmit(packet)
+    if (typeof packet !== 'string' && this.#peer.#isGone) this.#peer.#transmit('reset')
     if (packet !== 'reset') this.#life?.sent()
   }
 
@@ -228,7 +231,7 @@ export class Socket extends Duplex {
     // the peer of a socket that was closed in good order sees no more than the end
     const isOver = this.writableFinished && !this.#isReset && this.#held.length === 0
     if (!isOver) this.#send(this.#isReset || this.#held.length > 0 || error ? 'reset' : 'end')
-    this.#isGone = this.#life?.isAlive !== false
+    this.#isGone ||= this.#life?.isAlive !== false
     done(error)
   }
 

@@ -1,8 +1,10 @@
-// The package `@chainsafe/libp2p-noise` of the simulated build: its handshake with hashes for keys, and messages that only a tag with the
-// key locks. A tenth of the processor time was spent on ciphers that nobody here could break either.
+// node/p2p/noise-crypto.ts of the simulated build: a handshake with hashes for keys, and messages that only a tag
+// locks. A tenth of the processor time was spent on ciphers that nobody here could break either.
 import { createHash } from 'node:crypto'
-import * as real from '@chainsafe/libp2p-noise'
+import type * as real from '@chainsafe/libp2p-noise'
 import { randomBytes } from './node-crypto.ts'
+
+export { onlyEd25519 } from '../../../node/p2p/noise-crypto.ts'
 
 type Crypto = real.ICryptoInterface
 type Bytes = Parameters<Crypto['hashSHA256']>[0]
@@ -17,7 +19,14 @@ const hash = (...parts: readonly Uint8Array[]): Uint8Array => {
 
 const keyPair = (privateKey: Uint8Array): real.KeyPair => ({ privateKey, publicKey: hash(privateKey) })
 
-const crypto: Crypto = {
+/** Depends on all but the content, so that a packet that is out of order or of another network is refused. */
+function tagOf(nonce: Uint8Array, data: Uint8Array, key: Uint8Array): Uint8Array {
+  const tag = new Uint8Array(tagBytes)
+  for (const part of [key, nonce, data]) for (let at = 0; at < part.length; at++) tag[at % tagBytes]! ^= part[at]!
+  return tag
+}
+
+export const noiseCrypto: Crypto = {
   hashSHA256: data => hash(data.subarray()),
   getHKDF: (chainingKey, input) => {
     const first = hash(chainingKey, input)
@@ -29,19 +38,15 @@ const crypto: Crypto = {
   /** Both sides get the same. */
   generateX25519SharedKey: (privateKey, publicKey) =>
     hash(...[hash(privateKey.subarray()), publicKey.subarray()].sort(Buffer.compare)),
-  chaCha20Poly1305Encrypt: (plaintext: Bytes, _nonce, _data, key) => {
+  chaCha20Poly1305Encrypt: (plaintext: Bytes, nonce, data, key) => {
     const sealed = new Uint8Array(plaintext.byteLength + tagBytes)
     sealed.set(plaintext.subarray())
-    sealed.set(key.subarray(0, tagBytes), plaintext.byteLength)
+    sealed.set(tagOf(nonce, data, key), plaintext.byteLength)
     return sealed
   },
-  chaCha20Poly1305Decrypt: (ciphertext: Bytes, _nonce, _data, key) => {
+  chaCha20Poly1305Decrypt: (ciphertext: Bytes, nonce, data, key) => {
     const tag = ciphertext.subarray(ciphertext.byteLength - tagBytes)
-    if (Buffer.compare(tag, key.subarray(0, tagBytes)) !== 0) throw new Error('sealed with another key')
+    if (tagOf(nonce, data, key).some((byte, at) => byte !== tag[at])) throw new Error('not authentic')
     return ciphertext.subarray(0, ciphertext.byteLength - tagBytes)
   },
 }
-
-export const noise: typeof real.noise = init => real.noise({ ...init, crypto })
-
-export const pureJsCrypto = crypto
