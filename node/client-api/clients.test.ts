@@ -122,6 +122,14 @@ it('starts a follower anew that asks again under its id, however often', async (
     ])
 })
 
+it('does not let a follower skip a record whose answer the store has lost', async () => {
+  const failed = vi.fn()
+  const chain = { mustHave: () => ({ block: { records: [zeroDigest] } }), decision: () => undefined }
+  const ask = sessionWith({ chain, failed, status: () => ({ height: 1 }) })
+  expect(await ask(1, { type: 'follow', fromHeight: 1, kinds: ['publication'] })).toMatchObject([{ code: 'stopped' }])
+  expect(failed.mock.calls).toMatchObject([[{ message: `the answer to record ${zeroDigest} is missing` }]])
+})
+
 it('reads no more of a block for a follower that has hung up', async () => {
   const ledger = await TestLedger.open(await testGenesis())
   await ledger.extend([ledger.publication(1), ledger.publication(1)])

@@ -1,12 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { expect, it } from 'vitest'
+import { Writer } from '../../proto/bytes.ts'
 import { createBlock } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import type { Publication, SignedRecord } from '../../proto/records.ts'
 import { testGenesis } from '../../proto/testing/fixtures.ts'
 import { publicationRow, segmentKey } from '../ledger/rows.ts'
+import { Admission, type AdmissionPorts } from '../mempool/admission.ts'
 import { CorruptionError } from '../storage/errors.ts'
-import { answerKey, recordKey, stateRowKey } from '../storage/keys.ts'
+import { answerKey, blockKey, historyKey, metaKey, recordKey, stateRowKey } from '../storage/keys.ts'
 import { createMemoryDatabase } from '../storage/memory-database.ts'
 import { TestLedger } from '../testing/ledger.ts'
 import { alter, network, spend, World } from '../testing/ledger-state.ts'
@@ -95,4 +97,24 @@ it('returns no publication of which the state has changed or lost a row', async 
     await database.write([{ type: 'delete', key: stateRowKey(key) }], { sync: true })
     expect(() => chain.recordBytes(signed.digest)).toThrow(CorruptionError)
   }
+})
+
+it('reports a lost block, a lost history, and a tip that is set back to a block without a proof', async () => {
+  const ledger = await TestLedger.open(await testGenesis())
+  for (let count = 0; count < 3; count++) await ledger.extend([])
+  await ledger.finalize()
+  const { chain, database } = ledger.home
+  for (const key of [blockKey(2), historyKey(2)]) await database.write([{ type: 'delete', key }], { sync: true })
+  await expect(chain.blocksFrom(2, 2)[Symbol.asyncIterator]().next()).rejects.toThrow('block 2 is missing')
+  expect(() => chain.history(2)).toThrow('the history at block 2 is missing')
+  await database.write([{ type: 'put', key: metaKey('tip'), value: new Writer(8).u64(1).finish() }], { sync: true })
+  expect(() => chain.finality(chain.mustHave(1))).toThrow('nothing proves the newest block final')
+})
+
+it('a pending record that is lost stops the start', async () => {
+  const database = createMemoryDatabase()
+  await database.write(heldRecordOperations(zeroDigest, Uint8Array.of(1)), { sync: true })
+  await database.write([{ type: 'delete', key: recordKey(zeroDigest) }], { sync: true })
+  const admission = new Admission({ chain: new ChainStore(database) } as AdmissionPorts)
+  await expect(admission.restore()).rejects.toThrow(`record ${zeroDigest} is missing`)
 })

@@ -3,6 +3,7 @@ import type { JournalEntry } from '../../consensus/types.ts'
 import { createBlock, type Proposal, signProposal, signVote, type VoteKind } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
+import { journalKey } from '../storage/keys.ts'
 import { createMemoryDatabase } from '../storage/memory-database.ts'
 import { Journal } from './journal.ts'
 
@@ -49,6 +50,12 @@ const everything: JournalEntry[] = [
 describe('the journal', () => {
   it('gives back every kind of entry', async () => {
     expect(await reread(everything)).toEqual(plain(everything))
+  })
+
+  it('does not skip an entry of an unknown kind, which may be a vote', async () => {
+    const database = createMemoryDatabase()
+    await database.write([{ type: 'put', key: journalKey(3, 240), value: Uint8Array.of(1) }], { sync: true })
+    await expect(new Journal().restore(database)).rejects.toThrow('no journal entry has the tag 240')
   })
 
   it('keeps all votes and certificates of a view apart', async () => {

@@ -1,7 +1,7 @@
 // The store on disk: what it refuses to open, and what survives killed processes and full disks. Uses real files and
 // real processes.
 import { execFileSync } from 'node:child_process'
-import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { describe, expect, test, vi } from 'vitest'
@@ -103,6 +103,15 @@ describe('opening', () => {
       }
     }))
 
+  test('a store that another program has compressed is refused', () =>
+    withTempFolder(async folder => {
+      await makeStore(folder, 5)
+      const level = new Level(folder, { compression: true })
+      await level.open()
+      await level.close()
+      await expect(open(folder)).rejects.toThrow('a compressed block')
+    }))
+
   test('a path that is no folder is refused', () =>
     withTempFolder(async folder => {
       const location = join(folder, 'file')
@@ -143,6 +152,22 @@ describe('what is lost is noticed', () => {
       await makeStore(folder, 5)
       await tamper(folder, level => level.del(batchMarkerKey(3)))
       await expect(open(folder)).rejects.toThrow('batch 3 of 6 is missing')
+    }))
+
+  test('a marker that holds the number of another batch', () =>
+    withTempFolder(async folder => {
+      await makeStore(folder, 1)
+      const key = batchMarkerKey(1)
+      await tamper(folder, level => level.put(key, toStored(key, new Uint8Array(8).with(7, 2))))
+      await expect(open(folder)).rejects.toThrow('batch marker 1 holds 2')
+    }))
+
+  test('the end of a table', () =>
+    withTempFolder(async folder => {
+      for (let round = 0; round < 2; round++) await makeStore(folder, 1)
+      const table = (await readdir(folder)).find(name => name.endsWith('.ldb'))!
+      await truncate(join(folder, table), 10)
+      await expect(open(folder)).rejects.toThrow('the file has 10 bytes instead of')
     }))
 
   test('a batch missing after the ring of markers has gone round', () =>

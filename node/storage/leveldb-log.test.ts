@@ -1,8 +1,13 @@
 // Tests the checker of LevelDB's log format with logs that are written here according to the format's rules.
+
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { withTempFolder } from '../testing/storage/temp-folder.ts'
 import { crc32c, unmaskCrc32c } from './crc32c.ts'
 import { CorruptionError } from './errors.ts'
+import { verifyStoreFiles } from './leveldb-files.ts'
 import { scanLog } from './leveldb-log.ts'
 
 /** LevelDB's log writer (db/log_writer.cc). */
@@ -71,7 +76,7 @@ test('records of any size come back as they were written', () => {
 
 describe('what a power loss leaves and what it cannot leave', () => {
   // one record crosses a block's end in three parts, and one leaves padding
-  const lengths = [40, 0, 32_700, 70_000, 28_176, 300, 12]
+  const lengths = [40, 0, 32_700, 70_000, 28_273, 300, 12]
   const records = lengths.map((length, i) => recordOf(length, i + 1))
   const log = writeLog(records)
   const ends = lengths.map((_, i) => writeLog(records.slice(0, i + 1)).length)
@@ -107,6 +112,10 @@ describe('what a power loss leaves and what it cannot leave', () => {
       flipped[at]! ^= 1 << (at % 8)
       expect(() => scanLog('000003.log', flipped)).toThrow(CorruptionError)
     }
+  })
+
+  test('padding that is not zero is damage', () => {
+    expect(() => scanned(log.with(ends[4]!, 1))).toThrow('the filling at the end of a block is not zero')
   })
 
   test('every wrong length of the last record is damage, not a cut', () => {
@@ -146,3 +155,20 @@ test('a torn record is no damage, though its bytes were chosen so that a part ha
   for (let block = 1; block <= 4; block++)
     expect(scanned(log.subarray(0, block * 32_768 + 8_192))).toEqual({ found: [], tornAt: 0 })
 })
+
+// in a MANIFEST, tag 2 is followed by the number of the oldest live log
+test.for([
+  ['it names no log', []],
+  ['unknown tag 8', [8]],
+  ['a record ends early', [2]],
+  ['000003.log, byte 0: a record without its end', [2, 3]],
+] as const)('a wrong MANIFEST, or a torn log before another, is damage: %s', ([why, edit]) =>
+  withTempFolder(async folder => {
+    const log = writeLog([recordOf(40, 1)])
+    await writeFile(join(folder, 'CURRENT'), 'MANIFEST-000002\n')
+    await writeFile(join(folder, 'MANIFEST-000002'), writeLog([Uint8Array.from(edit)]))
+    await writeFile(join(folder, '000003.log'), log.subarray(0, 20))
+    await writeFile(join(folder, '000004.log'), log)
+    await expect(verifyStoreFiles(folder, 0)).rejects.toThrow(why)
+  }),
+)
