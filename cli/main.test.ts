@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import { createProgram, groups } from './main.ts'
 import type { Command } from './shared/program.ts'
+import { run } from './testing/in-process.ts'
 import { mupib } from './testing/programs.ts'
 
 function helpOf(command: Command): string {
@@ -95,6 +96,10 @@ describe('mupib', () => {
     expect(JSON.parse(onlyLine(errors))).toEqual({
       error: { code: 'bad_config', message: 'no validators in /nowhere/at/all', hint: expect.any(String) },
     })
+  })
+
+  it('has no completion for an unknown shell', async () => {
+    expect((await run('completion', 'fish')).errors).toContain('no completion for fish')
   })
 
   it('completes commands and options in bash', async () => {

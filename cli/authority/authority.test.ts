@@ -7,8 +7,9 @@ import { zeroDigest } from '../../proto/hash.ts'
 import { signRecord } from '../../proto/records.ts'
 import { readCertificateFile } from '../shared/actor-home.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
-import { issue, renew, revoke } from './authority.ts'
+import { admit, issue, renew, revoke } from './authority.ts'
 import { openAuthorityHome } from './home.ts'
+import { memberNamed } from './members.ts'
 import { type KeptRecord, keepDecided, keepPending, readPending } from './records.ts'
 
 let folder: string
@@ -122,6 +123,13 @@ it('wrong arguments are refused, and replace no key and no certificate', async (
     [() => revoke(asking, 'bank', 'two\nlines'), 'a reason is at most'],
   ] as const)
     await expect(command()).rejects.toMatchObject({ code: 'usage', message: expect.stringContaining(why) })
+})
+
+it('a user is not admitted, and not found among the members', async () => {
+  const asking = { dir: network.dir, limitMs: 1, progress: () => {} }
+  const { file } = await issue(asking, 'alice', { role: 'user', out: join(folder, 'alice'), days: 1 })
+  await expect(admit(asking, file!, {})).rejects.toThrow('a user is no member of the ledger')
+  expect(() => memberNamed(openAuthorityHome(asking), 'alice')).toThrow('no member is called alice')
 })
 
 it("works from its own folder, but not from a validator's or with the key of another network", async () => {

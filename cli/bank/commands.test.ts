@@ -65,6 +65,17 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     const file = path.join(net.dir, 'answers.json')
     fs.writeFileSync(file, JSON.stringify({ answers: [answer] }))
     expect(await run('redeem', file)).toMatchObject({ results: [{ tokens: 4, state: 'redeemed' }], balance: '4' })
+    for (const twin of ['users/twin', 'vendors/twin']) await run('open', twin)
+    for (const twin of ['users/twin', 'vendors/twin']) fs.rmSync(path.join(net.dir, twin), { recursive: true })
+    for (const [why, ...args] of [
+      ['is the name of 2 parties', 'statement', 'twin'],
+      ['is neither a party', 'statement', 'nobody'],
+      ['is neither a party', 'statement', 'No Name'],
+      ['is no number of a publication', 'proof', '0'],
+      ['holds no answers of the ledger', 'redeem', path.join(net.dir, 'auditor', 'certificate.pem')],
+      ['cannot read', 'redeem', net.dir],
+    ])
+      expect((await runHere('bank', ...args, '--dir', net.dir)).errors).toContain(why)
     // by name, the bank finds the account that is in use, wherever the wallet is
     const former = await write('users/bob', 'user')
     await run('open', 'bob')

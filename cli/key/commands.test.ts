@@ -12,9 +12,10 @@ it('key create refuses a wrong name or token value, and replaces no key', async 
     ['Bank', 'is no name'],
     ['bank --token-value 0', 'is no token value'],
     [`bank --token-value ${2n ** 63n}`, 'is no token value'],
+    ['auditor --role auditor --token-value 1', 'only a bank has a token value'],
     ['bank', 'is there already'],
   ]) {
-    const args = [...`key create ${words} --role bank --host a --out`.split(' '), out]
+    const args = [...`key create --role bank ${words} --host a --out`.split(' '), out]
     await expect((await createProgram('key')).parseAsync(args, { from: 'user' })).rejects.toThrow(why)
   }
   expect(fs.readFileSync(path.join(out, 'key.json'), 'utf8')).toBe('secret')

@@ -17,6 +17,7 @@ import { payWith } from '../testing/homes.ts'
 import { run, silentFor } from '../testing/in-process.ts'
 import { PartyWorld, writePartyHome } from '../testing/party-world.ts'
 import { mupib, type Result } from '../testing/programs.ts'
+import { settingsFor } from './home.ts'
 
 const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
 const processes: ChildProcess[] = []
@@ -59,6 +60,9 @@ it('a user buys from a vendor at the command line, with processes that come and 
   expect(json(await at('user', 'create', 'bob'))).toMatchObject({ certificate: null, ask: /--role user --public-key/ })
   world.address('auditor-2', 'http://127.0.0.1:1')
   expect(json(await at('user', 'create', 'carol', '--auditor', 'auditor-2'))).toMatchObject({ auditor: 'auditor-2' })
+  expect((await at('user', 'create', 'carol', '--auditor', 'auditor')).errors).toContain('holds a wallet already')
+  expect((await run('user', 'create', 'dave', '--dir', path.join(net.dir, 'users'))).errors).toContain('no network in')
+  expect(() => settingsFor({ ...net.genesis, members: [] }, {})).toThrow('this network has no bank')
   for (const name of ['nobody', 'bank'])
     expect((await at('user', 'create', 'dave', '--auditor', name)).exitCode).not.toBe(0)
   expect(fs.readdirSync(path.join(net.dir, 'users')).sort()).toEqual(['bob', 'carol'])
@@ -105,6 +109,9 @@ it('a user buys from a vendor at the command line, with processes that come and 
     ...sales[1],
     evidence: { receipt: paid.receipt, presentation: { content: expect.any(String) } },
   })
+  expect((await at('vendor', 'sales', 'ab', '--vendor', 'kiosk')).errors).toContain('named by 64 hex characters')
+  expect((await at('vendor', 'sales', 'ab'.repeat(32), '--vendor', 'kiosk')).errors).toContain('was taken here')
+  expect((await at('channel', 'show', 'abcd', '--user', 'alice')).errors).toContain('this wallet has no channel abcd')
   const unreachable = await buy('--price', '5', '--deadline', '1')
   expect(failure(await at('user', 'balance', '--user', 'bob'))).toEqual([2, 'bad_certificate'])
   for (const whose of [[], ['--user', 'alcie']])
