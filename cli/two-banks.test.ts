@@ -391,3 +391,9 @@ it('a former bank that refuses a return casts no doubt on the tokens of the pres
   await wallet.recover()
   expect(wallet.balance()).toMatchObject({ tokens: 5, open: 0 })
 })
+
+it('an order for more than any account can hold is refused for lack of funds', async () => {
+  const gold = await world.addBank('gold', 2n ** 62n)
+  const { key } = await openAccount(gold, world.net, 'user', 'alice', 5)
+  await expect(gold.issueFinal({ holder: key.publicKey, count: 2 })).rejects.toThrow(`${2n ** 63n} are needed`)
+})

@@ -104,6 +104,14 @@ describe('a statement', () => {
     }
   })
 
+  it('is refused with a kind or an answer that does not exist', () => {
+    const { content, signature } = signStatement(examples[1]!, key)
+    const changedAt = (at: number) => () => decodeStatement('authorization', content.with(at, 99), signature)
+    const headingBytes = 1 + 3 * 32 + 8
+    expect(changedAt(0)).toThrow('no such kind of statement')
+    expect(changedAt(headingBytes)).toThrow('no answer has the number 99')
+  })
+
   it('is told from another presentation of the same payment, and from one with another holder signature', () => {
     const first = examples[0] as Presentation
     const contents = [first, { ...first, time: start + 1 }, { ...first, holderSignature: new Uint8Array(64) }].map(

@@ -31,6 +31,7 @@ import { PartyWorld } from '../testing/party-world.ts'
 import { mupib, type Result } from '../testing/programs.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { Auditor } from './auditor.ts'
+import * as shown from './findings.ts'
 import { openAuditorHome } from './home.ts'
 import { auditorOperations } from './operations.ts'
 import { createAuditorServer } from './service.ts'
@@ -281,6 +282,13 @@ describe('an auditor', () => {
       return { ...kept, payment: { ...kept.payment, time: kept.payment.time + 1 } }
     })
     expect(await newlyFound(async () => {}, second)).toEqual([])
+    // nor a payment without its presentation
+    const log = vi.spyOn(second.context, 'log')
+    const { presentedMaterial } = shown
+    const partial = vi.spyOn(shown, 'presentedMaterial')
+    partial.mockImplementation(kept => ({ ...presentedMaterial(kept), presentation: undefined }))
+    await findings(second).finally(() => partial.mockRestore())
+    expect(log).toHaveBeenCalledWith(expect.objectContaining({ kind: 'not_shown', code: 'bad_input' }))
     // an auditor that lacks a payment is asked for the others, and for that one again next time
     lying.mockClear().mockImplementation(() => {
       throw new MupibError('not_found', 'not here')
@@ -371,6 +379,8 @@ it('users and vendors make evidence of the files that they have', async () => {
     ['bad_input', 'stolen_payload', { proof }],
   ] as const)
     expect(() => make(kind, inputs)).toThrow(expect.objectContaining({ code }))
+  expect(() => make('double_selling', { proof })).toThrow('is made of --presentation with --other')
+  expect(() => make('bad_lock', { misconduct: proof })).toThrow('shows no misconduct in a channel')
   for (const vendorCertificate of ['AAAA', 'A'.repeat(10_000)]) {
     const damaged = file('damaged.json', { ...JSON.parse(fs.readFileSync(plain, 'utf8')), vendorCertificate })
     expect(() => make('double_selling', { presentation: other, other: damaged })).toThrow(`${damaged} cannot be read`)

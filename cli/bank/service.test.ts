@@ -218,6 +218,8 @@ describe('withdrawals', () => {
     await expect(served.withdraw(user, 1)).rejects.toThrow(/cannot be believed.*answers more than/)
     blockSize = new Error('a bug of the auditor, not of the bank')
     await expect(served.withdraw(user, 1)).rejects.toMatchObject({ code: 'unreachable' })
+    for (blockSize of ['3', 3.5])
+      await expect(served.withdraw(user, 1)).rejects.toThrow('did not say how far it trusts')
     blockSize = 2
     await expect(served.withdraw(user, 1)).rejects.toMatchObject({
       code: 'blocked',

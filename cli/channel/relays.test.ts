@@ -2,13 +2,13 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import * as machine from '../../node/connections-max.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
-import { keyOf } from '../../proto/testing/fixtures.ts'
+import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { openAuditorHome } from '../auditor/home.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
-import { admit, identify } from '../testing/bank.ts'
+import { admit, identify, revoke } from '../testing/bank.ts'
 import { testChannel } from '../testing/channel.ts'
 import { writeHome } from '../testing/homes.ts'
 import { PartyWorld, writePartyHome } from '../testing/party-world.ts'
@@ -22,16 +22,16 @@ const relay = { name: 'auditor', role: 'auditor' } as const
 
 /** Returns a vendor's way to the ledger, through an auditor whose news are what `page` returns. */
 async function hearing(
-  page: () => object | null,
+  page: (world: PartyWorld) => object | null,
   ending = new AbortController().signal,
-  status: () => unknown = page,
+  status: (world: PartyWorld) => unknown = page,
 ): Promise<ChannelLedger> {
   const world = await PartyWorld.start()
   onTestFinished(() => world.close())
   const auditor = openAuditorHome(writeHome(world.net, 'auditor'))
   const server = createServer({ identity: identityOf(auditor), checks: new CertificateChecks(auditor.roots) })
-  server.get('/channels', { config: { access: ['vendor'] } }, page)
-  server.get('/channels/:channel', { config: { access: ['vendor'] } }, status)
+  server.get('/channels', { config: { access: ['vendor'] } }, () => page(world))
+  server.get('/channels/:channel', { config: { access: ['vendor'] } }, () => status(world))
   await world.serve('auditor', server)
   const vendor = openVendorHome(await writePartyHome(world.net, 'vendor', 'kiosk', {}))
   return new ChannelLedger(vendor, 'bank', ['auditor'], ending)
@@ -86,6 +86,15 @@ it('refuses news that are none, and waits for no relay with a claim once it was 
   ending.abort()
   const { channel, terms } = testChannel().client
   await expect(ledger.close(channel, terms, { form: 'settle' })).rejects.toMatchObject({ code: 'stopped' })
+})
+
+it('refuses a certified answer that is about no channel', async () => {
+  const ledger = await hearing(({ net }) => {
+    revoke(net, digestOfName('somebody'))
+    const [answer] = net.ledger.answers.values()
+    return { height: 1, channels: [{ answer: toHex(encodeRecordAnswer(answer!)) }] }
+  })
+  await expect(ledger.news(relay, 0)).rejects.toThrow('certified nothing of a channel')
 })
 
 it('has only so many calls open at a silent relay, and still asks it for news and others for anything', async () => {

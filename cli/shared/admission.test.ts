@@ -126,6 +126,13 @@ function recorded(by: Identity, method: 'GET' | 'POST', path: string): () => Pro
   return async () => (await exchange({ ...request, headers, ...rest })).status
 }
 
+/** Sends a signed request without a connection. */
+function inject(by: Identity, method: 'GET' | 'POST', path: string, body = '') {
+  const { headers } = signRequest(by, bank, { method, path, body: Buffer.from(body) })
+  const type = body ? { 'content-type': 'application/json' } : {}
+  return server.inject({ method, url: path, headers: { ...headers, ...type }, body })
+}
+
 describe('a service', () => {
   it('refuses a copy of a request that it has refused, but not a new one', async () => {
     const send = recorded(bob, 'POST', '/once')
@@ -227,15 +234,15 @@ describe('a service', () => {
   })
 
   it('keeps room for the requests of a vendor when users have taken the rest', async () => {
-    const poll = (by: Identity) => {
-      const { headers } = signRequest(by, bank, { method: 'GET', path: '/news', body: new Uint8Array() })
-      return server.inject({ url: '/news', headers }).then(({ statusCode }) => statusCode)
-    }
+    const poll = (by: Identity) => inject(by, 'GET', '/news').then(({ statusCode }) => statusCode)
+    const users: Identity[] = []
     for (let share = connectionsMax() >> 2; share >= 8; share >>= 1) {
       const [user, open] = [await identify(net, 'user', `user-${share}`), scans.length + share]
+      users.push(user)
       for (let count = 0; count < share; count++) void poll(user)
       await until(() => scans.length === open, 30_000)
     }
+    expect((await inject(users[0]!, 'GET', '/status')).body).toContain('too many open requests')
     const open = scans.length + 16
     const polls = Array.from({ length: 16 }, () => poll(vendor))
     await Promise.race([until(() => scans.length === open), ...polls])
@@ -248,6 +255,11 @@ describe('a service', () => {
     expect(await announce({ ...mallory, key: bob.key }, 1_000)).toBe('bad_signature')
     expect(await announce(mallory, 1_000, { role: 'bank', name: 'other-bank' })).toBe('bad_signature')
     expect(await announce(mallory, bodyLimits.batch + 1)).toBe('too_large')
+  })
+
+  it('refuses a body that is not JSON, and an unsigned one even for an open page', async () => {
+    expect((await inject(mallory, 'POST', '/notes', '{')).body).toContain('the body is not JSON')
+    expect((await server.inject({ url: '/status', body: '{}' })).body).toContain('a request with a body is signed')
   })
 
   it('reads no long address', async () => {

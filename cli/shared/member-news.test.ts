@@ -2,6 +2,7 @@
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { World } from '../../node/testing/ledger-state.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -61,6 +62,25 @@ describe('news of members', () => {
       { booksUpTo: 0, hasRecovered: 1 },
     ])
       await expect(bring()).rejects.toMatchObject({ code: 'malformed' })
+  })
+
+  it('is refused with a record that the authority does not sign, or a loss that was dealt with', async () => {
+    const auditor = await world.scriptedAuditor()
+    const { home } = await world.wallet('alice', 0)
+    revoke(world.net, digestOfName('somebody'))
+    const answer = toHex(encodeRecordAnswer([...world.net.ledger.answers.values()][0]!))
+    const records = [toHex(new World().publication(1, 'alice').signed.bytes)]
+    const losses = { of: () => 5, newestOf: () => undefined, heard: async () => {} }
+    for (const [told, message] of [
+      [{ revocation: { records, answer } }, 'a publication is no record of the authority'],
+      [{ recoveredAt: 5 }, 'auditor tells of a loss that is no news'],
+    ] as const) {
+      auditor.members = told
+      const [database, log] = [createMemoryDatabase(), vi.fn()]
+      const news = await MemberNews.open({ home, database, bank: 'bank', auditors: ['auditor'], losses, log })
+      news.follow()
+      await until(() => log.mock.calls.some(([event]) => event.message === message)).finally(() => news.close())
+    }
   })
 
   it('keeps nobody busy who repeats old news', async () => {

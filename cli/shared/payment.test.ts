@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { payWith, returnWith, userKey } from '../testing/homes.ts'
 import { statementFromJson } from './authorization.ts'
+import { informationDigest } from './information.ts'
 import { toJson } from './output.ts'
 import {
   claimedTokens,
@@ -35,6 +36,15 @@ it('no payment is read without tokens or a certificate, and none is made with an
   expect(() => returnFromJson(sent(returnToJson(back)), 'file')).toThrow('without tokens')
   expect(() => userPaymentFromJson(sent(presentedToJson(payment)), network)).toThrow('certificate must be')
   expect(() => payWith(network, holder, [token], { item: 'é'.repeat(65) })).toThrow('more than 128 bytes')
+})
+
+it.each([
+  [{ nonce: 'AB'.repeat(16) }, 'a nonce is 16 bytes'],
+  [{ price: -1n }, 'a price out of range'],
+  [{ price: 2n ** 63n }, 'a price out of range'],
+])('a purchase with %o has no digest to sign', (wrong, why) => {
+  const sound = { vendor: 'kiosk', item: 'newspaper', price: 1n, nonce: 'ab'.repeat(16), deadline: 1 }
+  expect(() => informationDigest('cd'.repeat(32), { ...sound, ...wrong })).toThrow(why)
 })
 
 it('a payment costs its caller as many checks as it holds tokens', () => {

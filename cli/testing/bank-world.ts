@@ -52,10 +52,10 @@ export class BankWorld {
     return this.serve('bank', server)
   }
 
-  /** Has the authority admit another bank with tokens of the same value, and serves it. */
-  async addBank(name: string): Promise<Bank> {
+  /** Has the authority admit another bank, by default with tokens of the same value, and serves it. */
+  async addBank(name: string, tokenValue = 1n): Promise<Bank> {
     const { certificate } = await identify(this.net, 'bank', name, keyOf(name))
-    admit(this.net, certificate, 1n)
+    admit(this.net, certificate, tokenValue)
     const folder = path.join(this.net.dir, name)
     fs.mkdirSync(folder)
     fs.copyFileSync(path.join(this.bank.home.dir, 'config.json'), path.join(folder, 'config.json'))

@@ -128,8 +128,10 @@ describe('requests', () => {
     expect((await requests.request(to, numbered(1), { ...generous, maxResponseBytes: 1_001 })).byteLength).toBe(1_001)
   })
 
-  /** Connects a node to a peer that sends these answers to each request. */
-  async function withLiar(...answers: Uint8Array[]) {
+  const kinds = { request: 0, answer: 1 }
+
+  /** Connects a node to a peer that sends these frames to each request. */
+  async function withLiar(kind: number, ...answers: Uint8Array[]) {
     const admitted = validators(2)
     const asker = await createNode(1, admitted, async () => new Uint8Array(1))
     const liar = await createTestHost(2, admitted)
@@ -139,8 +141,8 @@ describe('requests', () => {
         queueBytesMax: 1_000_000,
         queueFramesMax: 10,
         onFrame(frame) {
-          // the id, and the kind of an answer
-          for (const answer of answers) stream.send(Uint8Array.of(...frame.subarray(0, 4), 1, ...answer))
+          const id = frame.subarray(0, 4)
+          for (const answer of answers) stream.send(Uint8Array.of(...id, kind, ...answer))
         },
       })
     })
@@ -151,16 +153,22 @@ describe('requests', () => {
   }
 
   it('do not take a larger answer from a peer that sends it nevertheless', async () => {
-    const { asker, liar } = await withLiar(new Uint8Array(5_000))
+    const { asker, liar } = await withLiar(kinds.answer, new Uint8Array(5_000))
     const answer = asker.requests.request(liar.host.peerId, numbered(1), { ...generous, maxResponseBytes: 100 })
     await expect(answer).rejects.toMatchObject({ code: 'too_large' })
     expect(asker.host.score.points(liar.host.peerId)).toBeGreaterThan(0)
   })
 
   it('have one answer each: a peer that sends more loses points', async () => {
-    const { asker, liar } = await withLiar(Uint8Array.of(1), Uint8Array.of(2))
+    const { asker, liar } = await withLiar(kinds.answer, Uint8Array.of(1), Uint8Array.of(2))
     expect(await asker.requests.request(liar.host.peerId, numbered(1), generous)).toEqual(Uint8Array.of(1))
     await until(() => asker.host.score.points(liar.host.peerId) > 0)
+  })
+
+  it('are not answered by a request: its sender loses the stream and points', async () => {
+    const { asker, liar } = await withLiar(kinds.request, Uint8Array.of(1))
+    await expect(asker.requests.request(liar.host.peerId, numbered(1), generous)).rejects.toThrow('went away')
+    expect(asker.host.score.points(liar.host.peerId)).toBeGreaterThan(0)
   })
 
   it('carry the code of a refusal, and an error of the server stays there', async () => {

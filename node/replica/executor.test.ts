@@ -26,3 +26,12 @@ it('follows no final block that has another outcome here', async () => {
     expect.objectContaining({ code: 'outcome_differs' }),
   )
 })
+
+it('follows no final block whose parent is unknown, or that cannot be executed here', async () => {
+  const genesis = await testGenesis()
+  const [ahead, { executor }] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+  const [first, second] = [await ahead.extend([]), await ahead.extend([])]
+  expect(() => executor.follow(second, [], second.digest)).toThrow('block 2 does not follow the final chain')
+  const backdated = createBlock({ ...first.header, time: genesis.time - 1 }, [])
+  expect(() => executor.follow(backdated, [], backdated.digest)).toThrow('block 1 cannot be executed here')
+})
