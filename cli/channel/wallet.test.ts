@@ -252,6 +252,9 @@ describe('a channel of a wallet', () => {
       await expect(run(`channel ${command} x --vendor kiosk`)).rejects.toThrow('kiosk has no channel x')
     expect(await run(`channel close ${channel} --vendor kiosk`)).toMatch(/(ending|settled) +2 of 9/)
     await eventually(async () => expect((await pair.till.channels!.list())[0]!.state).toBe('settled'))
+    // as if an offer were forgotten while the list is read
+    const listing = vi.spyOn(ChannelStore.prototype, 'channels').mockResolvedValue(['ab'.repeat(32)])
+    expect(await pair.till.channels!.list().finally(() => listing.mockRestore())).toEqual([])
     expect(await run('channel close --user alice')).toBe(
       'settled after 2 payments (vendor): 4 to the vendor, 14 back\n',
     )
