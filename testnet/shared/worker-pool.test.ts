@@ -1,4 +1,5 @@
 // Work on all cores: each answer comes with the number of its order, and a signal ends the work at once.
+import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
 import { MupibError } from '../../proto/errors.ts'
 import { runOnCores, streamOnCores } from './worker-pool.ts'
@@ -9,7 +10,9 @@ const doubled = (value: number): { value: number; afterMs: number } => ({ value,
 test('answers are those to their orders, whichever is ready first', async () => {
   const counts: number[] = []
   const orders = [1, 2, 3, 4, 5, 6].map(doubled)
-  expect(await runOnCores<object, number>(worker, orders, count => counts.push(count))).toEqual([2, 4, 6, 8, 10, 12])
+  const { signal } = new AbortController()
+  expect(await runOnCores(worker, orders, count => counts.push(count), signal)).toEqual([2, 4, 6, 8, 10, 12])
+  expect(getEventListeners(signal, 'abort')).toEqual([])
   expect(counts).toEqual([1, 2, 3, 4, 5, 6])
 })
 

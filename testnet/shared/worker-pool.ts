@@ -4,6 +4,7 @@ import * as os from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
 import { freshBuild, needsLoader } from '../../cli/built.js'
+import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 const root = new URL('../..', import.meta.url)
@@ -79,13 +80,13 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
         reject(signal?.aborted ? signal.reason : failure)
       })
       worker.once('error', reject)
-      signal?.addEventListener('abort', () => reject(signal.reason), { once: true })
       give()
     })
   signal?.throwIfAborted()
   const workers = Array.from({ length: jobs }, () => startWorker(file))
   try {
-    await Promise.all(workers.map(serve))
+    const served = Promise.all(workers.map(serve))
+    await (signal ? unlessAborted(signal, served) : served)
   } finally {
     for (const worker of workers) {
       worker.removeAllListeners()
