@@ -1,4 +1,5 @@
 // run.json: information about a running process. It exists from readiness until the graceful stop.
+import { readFileSync } from 'node:fs'
 import { MupibError } from '../../proto/errors.ts'
 import { isMissing, readJson, removeFile, writeAtomic } from './files.ts'
 
@@ -20,10 +21,27 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** Returns undefined if there is no file. Its process may write or remove it at any moment, so only the read itself can tell. */
-function contentOf(file: string): Partial<RunInfo> | null | undefined {
+/**
+ * Returns the boot and the clock tick at which a process began (proc(5)), which tell it from others with its id.
+ * Undefined if the system does not say.
+ */
+function birthOf(pid: number): string | undefined {
   try {
-    return readJson(file, 'bad_config') as Partial<RunInfo> | null
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    // field 22, counted from behind the name, which may contain spaces
+    const tick = stat.slice(stat.lastIndexOf(')')).split(' ')[20]
+    return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()} ${tick}`
+  } catch {
+    return undefined
+  }
+}
+
+type Content = Partial<RunInfo & { readonly birth: string }> | null
+
+/** Returns undefined if there is no file. Its process may write or remove it at any moment, so only the read itself can tell. */
+function contentOf(file: string): Content | undefined {
+  try {
+    return readJson(file, 'bad_config') as Content
   } catch (error) {
     if (isMissing((error as Error).cause)) return undefined
     throw error
@@ -38,6 +56,8 @@ export function readRunFile(file: string): RunInfo | undefined {
   if (typeof value?.pid !== 'number' || value.pid < 1 || typeof value.http !== 'string')
     throw new MupibError('bad_config', `${file} is not what a running process writes`, { hint: 'remove it' })
   if (!isAlive(value.pid)) return undefined
+  const birth = value.birth && birthOf(value.pid)
+  if (birth && birth !== value.birth) return undefined
   return {
     pid: value.pid,
     startedAt: value.startedAt ?? '',
@@ -48,7 +68,7 @@ export function readRunFile(file: string): RunInfo | undefined {
 }
 
 export function writeRunFile(file: string, info: RunInfo): void {
-  writeAtomic(file, `${JSON.stringify(info)}\n`)
+  writeAtomic(file, `${JSON.stringify({ ...info, birth: birthOf(info.pid) })}\n`)
 }
 
 /** Removes the run.json of this process, but not another's. */
@@ -58,8 +78,8 @@ export function removeRunFile(file: string): void {
 
 /**
  * Runs a service until it ends. Throws `already_running` if it cannot start because it is already running. The
- * store's lock and the port show that, never run.json alone: after a power loss, its process id may belong to
- * something else.
+ * store's lock and the port show that, never run.json alone: without /proc, nothing tells whether its process id
+ * belongs to something else by now.
  */
 export async function runOnce(runFile: string, run: () => Promise<void>): Promise<void> {
   try {
