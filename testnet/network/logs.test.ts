@@ -66,14 +66,15 @@ test('a log that is followed gives whole lines and whole characters', () =>
     expect(given).toEqual(['γ', 'γ'])
   }))
 
-test('a log is followed on after it was emptied', () =>
+test.each(['new', 'an even longer line'])('a log is followed on after it was emptied: %s', line =>
   inScratch('logs', async dir => {
     const actor = clientActor({ dir }, 'anna')
     fs.mkdirSync(actor.folder, { recursive: true })
     fs.writeFileSync(actor.logFile, 'a long line\n')
     const enough = new AbortController()
     const following = readLogs([actor], 0, ({ text }) => enough.abort(text), enough.signal)
-    fs.writeFileSync(actor.logFile, 'new\n')
+    fs.writeFileSync(actor.logFile, `${line}\n`)
     await following
-    expect(enough.signal.reason).toBe('new')
-  }))
+    expect(enough.signal.reason).toBe(line)
+  }),
+)

@@ -9,8 +9,8 @@ export interface LogLine {
 }
 
 /** Returns what a file holds from an offset on; nothing if there is no file. */
-function bytesFrom(file: string, offset: number): Buffer {
-  const buffer = Buffer.alloc(Math.max(0, sizeOf(file) - offset))
+function bytesFrom(file: string, offset: number, end = Number.POSITIVE_INFINITY): Buffer {
+  const buffer = Buffer.alloc(Math.max(0, Math.min(sizeOf(file), end) - offset))
   if (buffer.length === 0) return buffer
   const handle = fs.openSync(file, 'r')
   try {
@@ -23,6 +23,8 @@ function bytesFrom(file: string, offset: number): Buffer {
 const sizeOf = (file: string): number => (fs.existsSync(file) ? fs.statSync(file).size : 0)
 
 const logTailBytes = 16 * 1024
+/** Enough for the time of the first line, which tells one log from the next. */
+const logHeadBytes = 256
 
 /** Returns the last lines of a log, oldest first. */
 export function lastLogLines({ logFile }: Actor, count: number, fromByte = 0): string[] {
@@ -39,11 +41,14 @@ export function lastLogLines({ logFile }: Actor, count: number, fromByte = 0): s
 /** Returns a function that gives the whole lines that a log has gained since the last call. */
 function logReader({ name, logFile }: Actor): () => LogLine[] {
   let offset = sizeOf(logFile)
+  const readHead = (): Buffer => bytesFrom(logFile, 0, Math.min(offset, logHeadBytes))
+  let head = readHead()
   return () => {
-    // it was emptied or rotated
-    if (sizeOf(logFile) < offset) offset = 0
+    // it was emptied or rotated, and may have grown again since
+    if (sizeOf(logFile) < offset || !head.equals(readHead())) offset = 0
     const gained = bytesFrom(logFile, offset)
     offset += gained.lastIndexOf('\n') + 1
+    head = readHead()
     const lines = gained.toString('utf8').split('\n').slice(0, -1)
     return lines.map(text => ({ process: name, text }))
   }
