@@ -187,6 +187,19 @@ describe('keys that must not be registered', () => {
     }
   })
 
+  it.each([0, 1])('a key of mixed order gets the same answers from both, with %i times the torsion in R', times => {
+    const [scalar, nonce] = [5n, 7n]
+    const key = ed25519.Point.BASE.multiply(scalar).add(torsion).toBytes()
+    const r = ed25519.Point.BASE.multiply(nonce).add(smallPoints[times]!).toBytes()
+    const answers = (check: typeof verify): boolean[] =>
+      Array.from({ length: 32 }, (_, i) => {
+        const k = challenge(r, key, concatBytes(domainPrefix('finalize'), Uint8Array.of(i)))
+        return check('finalize', Uint8Array.of(i), key, concatBytes(r, littleEndian((nonce + k * scalar) % order)))
+      })
+    expect(new Set(answers(verify)).size).toBe(2)
+    expect(answers(verifyOutside)).toEqual(answers(verify))
+  })
+
   it.each([
     ['order 2', 'ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f'],
     ['order 4', '0000000000000000000000000000000000000000000000000000000000000000'],
