@@ -1,6 +1,6 @@
 // What validators sign (proposals, votes, quorum certificates) and the block headers that they sign about. Votes sign
 // a block's outcome, that is its verdicts and state, not only its content.
-import { bytesOfHex, Reader, Writer } from './bytes.ts'
+import { Reader, Writer } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import { type Digest, digestOf, zeroDigest } from './hash.ts'
 import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './keys.ts'
@@ -136,7 +136,7 @@ export function genesisBlock(network: Digest, stateRoot: Digest, time: number): 
  * history root.
  */
 export const outcomeOf = (verdictRoot: Digest, stateRoot: Digest, historyRoot: Digest): Digest =>
-  digestOf('outcome', bytesOfHex(verdictRoot), bytesOfHex(stateRoot), bytesOfHex(historyRoot))
+  digestOf('outcome', new Writer(96).digest(verdictRoot).digest(stateRoot).digest(historyRoot).finish())
 
 export function encodeBlock(block: Block): Uint8Array {
   const writer = writeHeader(new Writer(192 + block.records.length * 32), block.header).u32(block.records.length)

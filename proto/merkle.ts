@@ -85,7 +85,7 @@ export const merklePath = (leaves: readonly Uint8Array[], index: number): Uint8A
  * the wrong length.
  */
 export function rootFromPath(leaf: Uint8Array, index: number, count: number, path: readonly Uint8Array[]): Uint8Array {
-  const isPlace = Number.isInteger(index) && index >= 0 && index < count && count < 2 ** 31
+  const isPlace = Number.isInteger(index) && Number.isInteger(count) && index >= 0 && index < count && count < 2 ** 31
   if (!isPlace || path.length > limits.merkleDepth) throw new MupibError('bad_proof', 'no such place in the tree')
   let hash = leaf
   let used = 0

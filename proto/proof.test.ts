@@ -111,6 +111,12 @@ describe('refuses', () => {
       refused({ verdictRoot: digestOfName('other') }, { blocksLater }, 'not among those of the block')
     }
   })
+  it('roots and counts of another form, even if they hash to the same', () => {
+    const { stateRoot, historyRoot, leafCount } = answer()
+    refused({ stateRoot: stateRoot + historyRoot, historyRoot: '' }, {}, 'roots')
+    refused({ stateRoot: 'zz' }, {}, 'roots')
+    refused({ leafCount: leafCount - 0.5 }, {}, 'no such place')
+  })
   it('another block, network or history', () => {
     const { header } = answer()
     for (const blocksLater of [0, 3]) {

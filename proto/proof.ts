@@ -102,7 +102,7 @@ function provedBlock(
   const header = proving('header', () => decodeHeader(of.header))
   if (header.network !== network) fail('the header is of another network')
   const digest = headerDigest(header)
-  const outcome = outcomeOf(of.verdictRoot, of.stateRoot, of.historyRoot)
+  const outcome = proving('roots', () => outcomeOf(of.verdictRoot, of.stateRoot, of.historyRoot))
   const finality = proving('finality', () => decodeFinality(of.finality))
   const { certificate } = finality
   checkFinality({ height: header.height, digest, outcome }, finality)
