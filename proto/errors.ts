@@ -28,7 +28,6 @@ export const errorCodes = [
   'conflict',
   // what the ledger answers (certified refusals)
   'number_used',
-  'number_ahead',
   'previous_mismatch',
   'certificate_dead',
   'holder_mismatch',

@@ -131,7 +131,7 @@ export function parseGenesis(json: string): Genesis {
     timing: readTiming(file.timing),
     limits: readLimits(file.limits),
     authority: readAuthority(file.authority, keys),
-    roots: file.roots.list(1, limits.roots).map(root => readRoot(root, fingerprints)),
+    roots: file.roots.list(1, limits.roots).map(root => readPem(root, fingerprints)),
     validators: file.validators.list(1, limits.validators).map(entry => readValidator(entry, names, keys)),
     members: file.members.list(0, limits.members).map(entry => readMember(entry, names, keys, fingerprints)),
   }
@@ -275,8 +275,6 @@ function readPem(field: JsonField, fingerprints: Distinct): { fingerprint: Diges
   fingerprints.add(fingerprint, field)
   return { fingerprint, der }
 }
-
-const readRoot = readPem
 
 function readTiming(field: JsonField): GenesisTiming {
   const { timeoutMs, idleMs, driftMs, settlementMs, paymentMs } = field.object([
