@@ -15,7 +15,7 @@
 //    a limited time, and are checked before any close. w and the signature are always checked at once, so no money is
 //    at risk, only the receipts of the waiting payments.
 // CV6 A bad lock is evidence (payments i - 1 and i) and ends the channel; the vendor claims what it holds.
-// CV7 The vendor signs a joint close at what it served, once the released signature opens the locks. If client and
+// CV7 The vendor signs a joint close at what it served, once the released signature is valid. If client and
 //    vendor disagree, the vendor claims what it holds alone, by w, and loses nothing.
 // CV8 Shortly before expiry, or when the vendor wants to end the channel, it takes no more payments and claims what
 //    it holds.
@@ -384,7 +384,7 @@ function close(context: VendorContext, state: VendorState, release: Release, sig
   return unlessBadLock(context, state, checked => agree(context, checked, release, signature))
 }
 
-/** Closes jointly if the release opens every lock; otherwise the vendor claims alone (CV7). */
+/** Closes jointly if the release is valid, which opens every lock that could be checked; otherwise the vendor claims alone (CV7). */
 function agree(context: VendorContext, state: VendorState, release: Release, signature: Uint8Array): VendorStep {
   const { channel, key, verifier } = context
   const { index } = release
