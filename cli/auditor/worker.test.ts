@@ -128,3 +128,21 @@ it('sends an order again after a call that failed', async () => {
   await worker.settled()
   expect([send.mock.calls.length, worker.open.size]).toEqual([2, 0])
 })
+
+it('does not walk through what is stuck whenever something is added', async () => {
+  vi.useFakeTimers()
+  const open = new Map([[0, 'stuck']])
+  const send = vi.fn(async () => {})
+  const worker = new Worker<string>({ open, ...quiet(), send })
+  worker.start()
+  // by then, retries are many seconds apart
+  await vi.advanceTimersByTimeAsync(300_000)
+  const walks = vi.spyOn(open, Symbol.iterator)
+  send.mockClear()
+  for (let number = 1; number <= 10; number++) {
+    worker.add(number, 'stuck too')
+    await vi.advanceTimersByTimeAsync(400)
+  }
+  expect(send.mock.calls.length).toBeGreaterThanOrEqual(10)
+  expect(walks.mock.calls.length).toBeLessThanOrEqual(1)
+})

@@ -1,6 +1,5 @@
 // Sends items of one kind in order of their numbers until each is done. Failed items are retried after growing
 // pauses, and do not delay later ones.
-import { setTimeout as pause } from 'node:timers/promises'
 import { createBackoff } from '../../node/p2p/backoff.ts'
 import type { MupibError } from '../../proto/errors.ts'
 import { toMupibError } from '../shared/errors.ts'
@@ -23,8 +22,8 @@ export interface WorkerOptions<T> {
 
 export class Worker<T> {
   readonly open: Map<number, T>
-  /** Items that failed and wait for their next attempt. */
-  readonly #stuck = new Set<number>()
+  /** Open items that are not stuck, that is, have not failed since the last retry. An outage leaves very many stuck. */
+  #due: Map<number, T>
   /** When to retry, by the monotonic clock, however much is added meanwhile; undefined if nothing is stuck. */
   #retryAt: number | undefined
   /** Earliest time of the next attempt. */
@@ -42,6 +41,7 @@ export class Worker<T> {
 
   constructor(options: WorkerOptions<T>) {
     this.open = options.open
+    this.#due = new Map(this.open)
     this.#options = options
   }
 
@@ -51,6 +51,7 @@ export class Worker<T> {
 
   add(number: number, item: T): void {
     this.open.set(number, item)
+    this.#due.set(number, item)
     if (!this.#isGathering) this.#wake()
   }
 
@@ -59,7 +60,7 @@ export class Worker<T> {
     const [number] = [...this.open].find(([, open]) => open === item) ?? []
     if (number === undefined) return undefined
     this.open.delete(number)
-    // it must not count as stuck any more
+    // it must not count as due any more
     this.retry()
     return number
   }
@@ -67,7 +68,7 @@ export class Worker<T> {
   /** Sends everything now, stuck items as well. */
   retry(): void {
     this.#isRetried = true
-    this.#stuck.clear()
+    this.#due = new Map(this.open)
     this.#retryAt = undefined
     this.#nextAt = 0
     this.#wake()
@@ -78,7 +79,7 @@ export class Worker<T> {
     // an attempt in progress began before the caller's news, and may still fail
     await this.#attempting
     this.retry()
-    while (!this.#options.signal.aborted && this.open.size > this.#stuck.size)
+    while (!this.#options.signal.aborted && this.#due.size > 0)
       await new Promise<void>(resolve => this.#idle.push(resolve))
   }
 
@@ -93,18 +94,17 @@ export class Worker<T> {
     while (!this.#options.signal.aborted) {
       const now = performance.now()
       if (this.#retryAt !== undefined && now >= this.#retryAt) {
-        this.#stuck.clear()
+        this.#due = new Map(this.open)
         this.#retryAt = undefined
       }
-      const due = new Map([...this.open].filter(([number]) => !this.#stuck.has(number)))
-      if (due.size > 0 && now >= this.#nextAt) {
+      if (this.#due.size > 0 && now >= this.#nextAt) {
         this.#nextAt = now + gatherMs
-        this.#attempting = this.#attempt(due)
+        this.#attempting = this.#attempt(new Map(this.#due))
         if (await this.#attempting) backoff.reset()
-        if (this.#stuck.size > 0) this.#retryAt ??= performance.now() + backoff.next()
+        if (this.open.size > this.#due.size) this.#retryAt ??= performance.now() + backoff.next()
         continue
       }
-      this.#isGathering = due.size > 0
+      this.#isGathering = this.#due.size > 0
       if (!this.#isGathering) for (const resolve of this.#idle.splice(0)) resolve()
       // a retry ends the pause, and new items unless others wait already
       const until = Math.min(
@@ -124,6 +124,7 @@ export class Worker<T> {
       await this.#options.send(due, number => {
         left.delete(number)
         this.open.delete(number)
+        this.#due.delete(number)
       })
     } catch (error) {
       if (this.#options.signal.aborted) return false
@@ -131,22 +132,19 @@ export class Worker<T> {
       this.lastFailure = failure.code
       this.#options.onFailure(failure)
     }
-    if (!this.#isRetried) for (const number of left) this.#stuck.add(number)
+    if (!this.#isRetried) for (const number of left) this.#due.delete(number)
     if (left.size === 0) this.lastFailure = undefined
     return left.size < due.size
   }
 
   /** Sleeps until something wakes it or the time is over. */
   async #sleep(forMs?: number): Promise<void> {
-    const waking = new AbortController()
-    const woken = new Promise<void>(resolve => {
+    let timer: NodeJS.Timeout | undefined
+    await new Promise<void>(resolve => {
       this.#wake = resolve
-      if (this.#options.signal.aborted) resolve()
+      if (forMs !== undefined) timer = setTimeout(resolve, forMs)
     })
-    if (forMs === undefined) return woken
-    const over = pause(forMs, undefined, { signal: AbortSignal.any([waking.signal, this.#options.signal]) })
-    await Promise.race([woken, over.catch(() => {})])
-    waking.abort()
+    clearTimeout(timer)
   }
 }
 
@@ -160,13 +158,13 @@ interface WorkersOptions<T> extends Omit<WorkerOptions<T>, 'send'> {
 export class Workers<T> {
   /** The highest number so far. */
   newest = 0
-  readonly #options: WorkersOptions<T>
+  readonly #options: Omit<WorkersOptions<T>, 'open'>
   readonly #byBank = new Map<string, Worker<T>>()
   #isStarted = false
 
-  constructor(options: WorkersOptions<T>) {
+  constructor({ open, ...options }: WorkersOptions<T>) {
     this.#options = options
-    for (const [number, item] of options.open) this.add(number, item)
+    for (const [number, item] of open) this.add(number, item)
   }
 
   of(bank: string): Worker<T> {
