@@ -1,5 +1,5 @@
 import * as path from 'node:path'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
@@ -15,6 +15,7 @@ import { kept } from '../testing/stores.ts'
 import { Bank } from './bank.ts'
 import { openBankHome } from './home.ts'
 import { OwnRecordStore } from './own-record-store.ts'
+import { OwnRecords } from './own-records.ts'
 
 const toClose: { close(): Promise<void> }[] = []
 
@@ -108,6 +109,22 @@ describe('issuing', () => {
     await expect(bank.issue({ holder: alice.publicKey, count: 1e6 })).rejects.toMatchObject({ code: 'too_large' })
     await expect(bank.issue({ holder: new Uint8Array(3), count: 1 })).rejects.toMatchObject({ code: 'bad_input' })
   })
+})
+
+it('does not wait for each earlier publication again with every order while the ledger is silent', async () => {
+  const { net, open } = await setUp()
+  const bank = await open()
+  net.ledger.isHolding = true
+  const submit = vi.spyOn(OwnRecords.prototype, 'submit')
+  onTestFinished(() => submit.mockRestore())
+  const orders = []
+  for (let number = 1; number <= 10; number++) {
+    orders.push(bank.issueFinal({ holder: alice.publicKey, count: 1 }))
+    await eventually(() => expect(submit).toHaveBeenCalledWith('publication', number))
+  }
+  expect(submit.mock.calls.length).toBeLessThan(20)
+  net.ledger.release()
+  expect((await Promise.all(orders)).at(-1)?.publication).toBe(10)
 })
 
 describe('after a stop', () => {

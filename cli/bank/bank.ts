@@ -23,7 +23,7 @@ import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
 import type { PartyLog } from '../shared/party-log.ts'
 import type { GivenBack } from '../shared/payment.ts'
 import { reachLedger } from '../shared/reach-ledger.ts'
-import { nextInSequence, type OwnSequence } from '../shared/sequence.ts'
+import type { OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
 import { type Account, partyRoles, type Redemption, type Starts } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
@@ -195,8 +195,8 @@ export class Bank {
       if (recover) await recoverIssued(context, client, bank.#returns, heads)
       // an old copy may lack the answer to a publication, and that it was ever submitted
       bank.#publishUpTo = Math.max(bank.#publishUpTo, heads.publication.number)
-      bank.#records.submitOpen('publication', bank.#publishUpTo)
-      bank.#records.submitOpen('return')
+      void bank.#records.submitOpen('publication', bank.#publishUpTo)
+      void bank.#records.submitOpen('return')
       await bank.#issuing.resume()
       await bank.#channels.resume(recover)
       if (recover) await context.write([context.tokens.putRecovering(false)])
@@ -310,7 +310,7 @@ export class Bank {
   ): Promise<HandedOut & { readonly order: string }> {
     const { publication, order } = await this.issue(request)
     // the order says best what became of it, also if only another caller was told of the ledger's refusal
-    await this.publish(publication).finally(() => this.#issuing.checkRefused(request.holder, order))
+    await this.#publish(publication).finally(() => this.#issuing.checkRefused(request.holder, order))
     return { order, ...(await inTurn(async () => this.handOut(publication, { holder: request.holder, order }))) }
   }
 
@@ -326,15 +326,19 @@ export class Bank {
     return orders.filter(order => order.refusal === undefined && isAlive(order))
   }
 
-  /** Submits every unsubmitted publication (up to a number), and resolves once all of them are final. */
-  async publish(upTo = nextInSequence(this.#records.sequence('publication')).number - 1): Promise<number[]> {
+  /** Submits every unsubmitted publication. Resolves with the numbers of the open ones once all of them are final. */
+  async publish(): Promise<number[]> {
+    const numbers = this.#records.sequence('publication').open.map(({ number }) => number)
+    await this.#publish(numbers.at(-1) ?? 0)
+    return numbers
+  }
+
+  async #publish(upTo: number): Promise<void> {
     if (upTo > this.#publishUpTo) {
       this.#publishUpTo = upTo
       await this.#context.write([this.#context.tokens.putPublishUpTo(upTo)])
     }
-    const submitted = this.#records.submitOpen('publication', upTo)
-    await Promise.all(submitted.values())
-    return [...submitted.keys()]
+    await this.#records.submitOpen('publication', upTo)
   }
 
   /**

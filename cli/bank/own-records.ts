@@ -43,6 +43,8 @@ export class OwnRecords {
    * later ones are still on their way.
    */
   readonly #deciding = new Map<Digest, Promise<KeptAnswer>>()
+  /** Waits for a record and all before it. Shared, or an outage of the ledger would take quadratic memory. */
+  readonly #decidingUpTo = new Map<Digest, Promise<void>>()
 
   constructor(
     context: RecordsContext,
@@ -113,10 +115,19 @@ export class OwnRecords {
     this.#sequences[kind] = appendToSequence(this.#sequences[kind], record.digest)
   }
 
-  /** Submits the open records of a kind, up to a number, once each. Returns their results by number. */
-  submitOpen(kind: SequenceKind, upTo = Number.POSITIVE_INFINITY): Map<number, Promise<KeptAnswer>> {
-    const open = this.#sequences[kind].open.filter(({ number }) => number <= upTo)
-    return new Map(open.map(({ number }) => [number, this.submit(kind, number)]))
+  /** Submits the open records of a kind, up to a number, once each. Resolves when all are decided; throws if one fails. */
+  submitOpen(kind: SequenceKind, upTo = Number.POSITIVE_INFINITY): Promise<void> {
+    const { decided, open } = this.#sequences[kind]
+    const wanted = open.slice(0, Math.max(0, upTo - decided.number))
+    const known = wanted.findLastIndex(({ digest }) => this.#decidingUpTo.has(digest))
+    let all = known < 0 ? Promise.resolve() : this.#decidingUpTo.get(wanted[known]!.digest)!
+    for (const { number, digest } of wanted.slice(known + 1)) {
+      const forget = (): void => void this.#decidingUpTo.delete(digest)
+      all = Promise.all([all, this.submit(kind, number)]).then(forget)
+      all.catch(forget)
+      this.#decidingUpTo.set(digest, all)
+    }
+    return all
   }
 
   /**
