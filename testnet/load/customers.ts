@@ -5,7 +5,7 @@ import { CheatingShopper } from './cheating-shopper.ts'
 import { type Market, openUser } from './market.ts'
 import type { Customer } from './shop.ts'
 import { type ShopperOptions, tokensFor } from './shopper.ts'
-import type { Purchase } from './trace/trace.ts'
+import { isHonestUser, type Purchase } from './trace/trace.ts'
 import { WalletShopper } from './wallet-shopper.ts'
 
 /** A user to create, and its purchases. */
@@ -31,7 +31,7 @@ export function customersOf(trace: readonly Purchase[], tokenValue: bigint): Cus
   return [...groupBy(trace, ({ user }) => user)].map(([name, purchases]) => ({
     name,
     purchases,
-    isHonest: purchases.every(({ behaviour }) => behaviour === 'honest' || behaviour === 'replay'),
+    isHonest: purchases.every(isHonestUser),
     tokens: purchases.reduce((sum, purchase) => sum + tokensFor(purchase, tokenValue), 0),
   }))
 }

@@ -1,4 +1,5 @@
 // The summary of a replay: from the outcomes of its purchases and the blocks that the auditor got verdicts for.
+
 import { trustLegend } from '../../../cli/auditor/trust-commands.ts'
 import { pairs, table } from '../../../cli/shared/output.ts'
 import { percentile, rounded } from '../../../cli/shared/statistics.ts'
@@ -7,6 +8,7 @@ import type { Verdict } from '../../../proto/verdict.ts'
 import { type Environment, environmentText } from '../../shared/environment.ts'
 import { groupBy } from '../../shared/lists.ts'
 import type { Outcome } from '../shopper.ts'
+import { isHonestUser } from '../trace/trace.ts'
 import { resultText } from './outcomes.ts'
 
 /** A decided token block as the auditor lists it. */
@@ -155,7 +157,7 @@ function faultsOf(outcomes: readonly Outcome[], tokens: readonly DecidedToken[])
   const consumed = tokens.filter(({ use }) => use === 'consumed')
   const invalid = new Set(tokens.filter(({ verdict }) => verdict !== '11').map(({ payload }) => payload))
   const decided = new Set(tokens.map(({ payload }) => payload))
-  const cheats = new Set(outcomes.flatMap(({ purchase }) => (purchase.behaviour === 'honest' ? [] : purchase.user)))
+  const cheats = new Set(outcomes.flatMap(({ purchase }) => (isHonestUser(purchase) ? [] : purchase.user)))
   const unnoticed = outcomes.filter(
     ({ purchase, payment = '' }) =>
       ['altered', 'forged'].includes(purchase.behaviour) && decided.has(payment) && !invalid.has(payment),

@@ -215,3 +215,6 @@ export const purchaseRow = ({ time, user, vendor, item, price, behaviour, double
 
 /** The trace as CSV; `parseTrace` of it gives the same purchases. */
 export const formatTrace = (purchases: readonly Purchase[]): string => csv(purchases.map(purchaseRow))
+
+/** Returns whether the user does nothing wrong in a purchase. In a replay, it is the vendor who cheats. */
+export const isHonestUser = ({ behaviour }: Purchase): boolean => behaviour === 'honest' || behaviour === 'replay'
