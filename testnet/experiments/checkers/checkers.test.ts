@@ -444,6 +444,27 @@ describe('the checkers', () => {
     expect(i9?.verdict).toBe('idle')
   })
 
+  test('ask for a verdict if a call that timed out before healing is repeated', () => {
+    const invoke = { type: 'invoke', client: 'probe-1', record: 'r', tokens: [] } as const
+    const history: Run['history'] = [
+      { ...invoke, at: 0, call: 1 },
+      { type: 'return', at: 6_000, call: 1, result: 'unknown', code: 'timeout', height: undefined, tokens: [] },
+      { ...invoke, at: 6_000, call: 2 },
+      { type: 'phase', at: 10_000, phase: 'healed' },
+      { type: 'phase', at: 70_000, phase: 'ends' },
+    ]
+    expect(brokenIn({ ...good, history })).toEqual(['I9'])
+  })
+
+  test('do not pass over a store that cannot be read', () => {
+    const history = change(
+      'store',
+      ({ node }) => node === 'v1',
+      () => ({ check: 'unread' }),
+    )(good.history)
+    expect(brokenIn({ ...good, history })).toEqual(['I4'])
+  })
+
   test('allow a later verdict where view timeouts had grown before healing, by the word of honest nodes', () => {
     const late = later(15_000, 3_000)(good.history)
     const grown = (node: string): Run => ({

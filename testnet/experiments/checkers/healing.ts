@@ -70,6 +70,8 @@ function waitingSince(run: Run, from: number): number | undefined {
   for (const event of run.history) {
     if (event.type === 'invoke') {
       records.set(event.call, event.record)
+      // whoever asks again after a timeout is still waiting
+      closed.delete(event.record)
       if (!handedIn.has(event.record)) handedIn.set(event.record, event.at)
     } else if (event.type === 'return') {
       const record = records.get(event.call) ?? ''

@@ -10,7 +10,7 @@ const votingLimitMs = 15_000
 
 /**
  * Makes a process run in good order. A validator whose store is damaged, or that says it lacks votes, gets an empty store and the operator's
- * word that it may vote again. What cannot be put right is told and left.
+ * word that it may vote again. What cannot be put right is told, and the rules still hold for it.
  */
 export async function bringBack(context: FaultContext, name: string): Promise<void> {
   const { field, lost, progress, recorder } = context
@@ -26,7 +26,6 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
   if (refusal) {
     if (!damageCodes.has(refusal)) {
       progress(`${name} does not start: ${refusal}`)
-      lost.add(name)
       return
     }
     progress(`${name} refuses its store: it gets an empty one`)
@@ -79,7 +78,7 @@ async function recover({ field, progress }: FaultContext, name: string): Promise
   return refusal?.code
 }
 
-async function rejoin({ field, progress, lost }: FaultContext, name: string): Promise<void> {
+async function rejoin({ field, recorder }: FaultContext, name: string): Promise<void> {
   let problem: string | undefined
   const refusal = await field.restart(name, async () => {
     problem = await field.allowRejoin(name)
@@ -90,6 +89,5 @@ async function rejoin({ field, progress, lost }: FaultContext, name: string): Pr
     await field.untilState(name, ['voting', 'halted'], votingLimitMs)
     return
   }
-  progress(`${name} does not rejoin: ${problem}`)
-  lost.add(name)
+  recorder.see({ type: 'unfinished', what: `${name} had failed to rejoin: ${problem}` })
 }
