@@ -100,6 +100,8 @@ export type Seen =
       readonly number: number
       readonly height: number
       readonly refusal: string | undefined
+      /** Its tokens by verdict. */
+      readonly verdicts?: Readonly<Record<Verdict, number>>
       /** Serials that the record consumed, as a node's own ledger has it. */
       readonly consumed?: readonly string[] | undefined
       /** Serials that it calls duplicates although the record that it names had not consumed them. */
@@ -179,6 +181,8 @@ export type Seen =
       readonly waited: boolean
       /** From the user's call to the last word. */
       readonly latencyMs: number
+      /** From when it was due to that call. Older histories lack it. */
+      readonly lateMs?: number
     }
   /** An auditor's token block was decided: how long that took from handing it in. */
   | { readonly type: 'verdict'; readonly auditor: string; readonly record: string; readonly latencyMs: number }

@@ -94,7 +94,7 @@ export interface ExperimentReport {
   }
   /** Purchases by what came of them; undefined where nobody bought anything. */
   readonly load: PurchaseCounts | undefined
-  /** From a user's call to the delivery, in milliseconds. */
+  /** From when a purchase was due to its delivery, in milliseconds. */
   readonly latency: Percentiles | undefined
   /** Of payments that were held back for a verdict. */
   readonly waiting: Percentiles | undefined

@@ -29,7 +29,7 @@ const atOnce = 16
 /** Pause between two flushes at the end, in milliseconds. */
 const flushEveryMs = 250
 
-const seenOf = ({ purchase, payment, tokens, result, reason, waited, latencyMs }: Outcome): Seen => ({
+const seenOf = ({ purchase, payment, tokens, result, reason, waited, latencyMs, lateMs }: Outcome): Seen => ({
   type: 'payment',
   user: purchase.user,
   vendor: purchase.vendor,
@@ -40,6 +40,7 @@ const seenOf = ({ purchase, payment, tokens, result, reason, waited, latencyMs }
   reason,
   waited,
   latencyMs: Math.round(latencyMs * 10) / 10,
+  lateMs: Math.round(lateMs * 10) / 10,
 })
 
 export class PurchaseLoad {

@@ -46,7 +46,7 @@ async function shopOne({ shopper, purchases }: Customer, options: ShoppingOption
       if (!purchase) return
       if (dueAt) await pause(dueAt(purchase) - performance.now(), ending)
       if (dueAt && dueAt(purchase) > endsAt) return
-      await see(await shopper.buy(purchase), shopper)
+      await see(await shopper.buy(purchase, dueAt?.(purchase)), shopper)
     }
   }
   await Promise.all(Array.from({ length: atOnce }, lane))

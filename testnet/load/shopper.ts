@@ -26,10 +26,21 @@ export interface Outcome {
   readonly waited: boolean
   /** Milliseconds from the user's call to the final answer; 0 if nothing was signed. */
   readonly latencyMs: number
+  /** Milliseconds from when it was due to that call: it may wait for earlier payments, or for tokens. */
+  readonly lateMs: number
 }
 
+/** Returns the milliseconds from when a purchase was due to its answer, so that a stall shows in all that it delays. */
+export const sinceDueMs = ({
+  lateMs = 0,
+  latencyMs,
+}: {
+  readonly lateMs?: number
+  readonly latencyMs: number
+}): number => lateMs + latencyMs
+
 /** The outcome of a payment. */
-export type Payment = Omit<Outcome, 'purchase' | 'tokens'>
+export type Payment = Omit<Outcome, 'purchase' | 'tokens' | 'lateMs'>
 
 export interface ShopperOptions {
   /** How many tokens to order when fewer than a third of this many are left. By default the user orders none. */
@@ -121,12 +132,13 @@ export abstract class Shopper {
       await this.order(Math.min(left, limits.publicationTokens), until)
   }
 
-  /** Makes a purchase and waits for the final answer. */
-  async buy(purchase: Purchase): Promise<Outcome> {
+  /** Makes a purchase and waits for the final answer. `dueAt` is a time of performance.now(). */
+  async buy(purchase: Purchase, dueAt = performance.now()): Promise<Outcome> {
     const tokens = this.#tokensFor(purchase)
     await this.#stock(tokens)
+    const lateMs = Math.max(0, performance.now() - dueAt)
     try {
-      return { purchase, tokens, ...(await this.pay(purchase, tokens)) }
+      return { purchase, tokens, lateMs, ...(await this.pay(purchase, tokens)) }
     } catch (error) {
       return this.leaveOut(purchase, unlessBug(error).code)
     }
@@ -135,7 +147,7 @@ export abstract class Shopper {
   /** Returns the outcome of a purchase that was not made. */
   leaveOut(purchase: Purchase, reason = 'busy'): Outcome {
     const tokens = this.#tokensFor(purchase)
-    return { purchase, tokens, payment: undefined, result: 'unsent', reason, waited: false, latencyMs: 0 }
+    return { purchase, tokens, payment: undefined, result: 'unsent', reason, waited: false, latencyMs: 0, lateMs: 0 }
   }
 
   #tokensFor(purchase: Purchase): number {

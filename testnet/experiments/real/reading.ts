@@ -226,7 +226,7 @@ export async function finishReading(run: RealRun, books: BooksSeen | undefined):
   if (chain) {
     const firstSeen = new Map<number, number>()
     for (const { height, at } of blocks) firstSeen.set(height, Math.min(at, firstSeen.get(height) ?? at))
-    for (const { verdicts: _, ...record } of chain.records)
+    for (const record of chain.records)
       recorder.see({ type: 'record', ...record }, firstSeen.get(record.height) ?? recorder.now)
     if (books) {
       recorder.see({

@@ -135,6 +135,20 @@ describe('a report', () => {
     })
   })
 
+  test.each([
+    ['tokenBlock', 'flooder'],
+    ['return', 'bank'],
+  ])('does not count the tokens of a %s by the %s as purchases', (kind, signer) => {
+    const verdicts = { '11': 1, '01': 0, '10': 0, '00': 0 }
+    const record = { digest: 'other', kind, signer, role: 'bank', number: 1, height: 40, refusal: undefined, verdicts }
+    const other = buildReport(
+      plausibleManifest,
+      having([{ at: 1, type: 'record', ...record }, ...run.history]),
+      command,
+    )
+    expect(other.verdicts['11']).toBe(report.verdicts['11']! - 1)
+  })
+
   test('warns of what the run has left unfinished', () => {
     const left = having([...run.history, { at: 1, type: 'unfinished', what: 'the books are not counted' }])
     expect(warningsOf(buildReport(plausibleManifest, left, command))).toEqual(['At the end, the books are not counted'])

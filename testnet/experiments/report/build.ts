@@ -1,4 +1,5 @@
 // Makes the report of a run: holds it against the rules and the file's expectations, and says what came of it.
+import { sinceDueMs } from '../../load/shopper.ts'
 import { environment } from '../../shared/environment.ts'
 import { decisionTimes, recoveryOf } from '../checkers/healing.ts'
 import { check } from '../checkers/index.ts'
@@ -105,7 +106,7 @@ function loadOf(run: Run): PurchaseCounts | undefined {
 }
 
 const latencyOf = (events: Iterable<{ readonly latencyMs: number }>): Percentiles | undefined =>
-  percentilesOf([...events].map(({ latencyMs }) => latencyMs))
+  percentilesOf([...events].map(sinceDueMs))
 
 /** `command` repeats the run. */
 export function buildReport(

@@ -1,5 +1,8 @@
 // What a run did over time: tokens and blocks, views for each block, latencies; in stretches of equal length.
+
 import { percentile } from '../../../cli/shared/statistics.ts'
+import { floodClient } from '../../load/flood-records.ts'
+import { sinceDueMs } from '../../load/shopper.ts'
 import { sum } from '../../shared/lists.ts'
 import { type EventOf, endOf, eventsOf, firstFinals } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
@@ -16,8 +19,8 @@ export function percentilesOf(values: readonly number[]): Percentiles | undefine
   return { count: values.length, p50: of(0.5), p90: of(0.9), p99: of(0.99), max: of(1) }
 }
 
-/** Verdicts on the tokens of probes, by the height of their blocks. */
-function probeVerdicts(run: Run): Map<number, Record<string, number>> {
+/** Verdicts on the tokens of probes, floods and returns, by the height of their blocks. */
+function otherVerdicts(run: Run): Map<number, Record<string, number>> {
   const records = new Map<number, string>()
   for (const { call, client, record } of eventsOf(run, 'invoke'))
     if (client.startsWith('probe-')) records.set(call, record)
@@ -31,23 +34,29 @@ function probeVerdicts(run: Run): Map<number, Record<string, number>> {
     for (const { verdict } of tokens) if (verdict !== undefined) counts[verdict] = (counts[verdict] ?? 0) + 1
     byHeight.set(height, counts)
   }
+  for (const { digest, kind, signer, height, verdicts = {} } of eventsOf(run, 'record')) {
+    if (seen.has(digest) || (kind !== 'return' && signer !== floodClient)) continue
+    const counts = byHeight.get(height) ?? {}
+    for (const [verdict, count] of Object.entries<number>(verdicts)) counts[verdict] = (counts[verdict] ?? 0) + count
+    byHeight.set(height, counts)
+  }
   return byHeight
 }
 
 /** Final blocks at the moment when the first honest node had them, with verdicts on what purchases spent. */
 export function loadFinals(run: Run): EventOf<'final'>[] {
-  const probes = probeVerdicts(run)
+  const others = otherVerdicts(run)
   return firstFinals(run).map(final => {
-    const ofProbes = probes.get(final.height) ?? {}
+    const ofOthers = others.get(final.height) ?? {}
     const verdicts = Object.entries(final.verdicts).map(([verdict, count]) => [
       verdict,
-      count - (ofProbes[verdict] ?? 0),
+      count - (ofOthers[verdict] ?? 0),
     ])
     return { ...final, verdicts: Object.fromEntries(verdicts) as EventOf<'final'>['verdicts'] }
   })
 }
 
-/** Purchases from the user's call to the delivery. */
+/** Purchases from when they were due to their delivery. */
 export const deliveries = (run: Run): EventOf<'payment'>[] =>
   [...eventsOf(run, 'payment')].filter(({ outcome }) => outcome === 'delivered')
 
@@ -75,7 +84,7 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
     if (before?.height === block.height - 1) stretch.views.push(block.view - before.view)
     before = block
   }
-  for (const { at, latencyMs } of deliveries(run)) stretchAt(at).latencies.push(latencyMs)
+  for (const delivery of deliveries(run)) stretchAt(delivery.at).latencies.push(sinceDueMs(delivery))
   // a verdict has only the time of its block, which is when a leader proposed that, by its own clock
   const finalAt = new Map(firstFinals(run).flatMap(({ at, records }) => records.map(record => [record, at] as const)))
   for (const { at, record, latencyMs } of eventsOf(run, 'verdict'))

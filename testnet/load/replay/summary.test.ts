@@ -6,7 +6,7 @@ import { type DecidedBlock, summarize } from './summary.ts'
 
 const outcome = (user: string, behaviour: Behaviour, result: Outcome['result'], payment = user): Outcome => ({
   purchase: { time: 0, user, vendor: 'kiosk', item: 'tea', price: 1n, behaviour },
-  ...{ tokens: 1, payment, result, reason: undefined, waited: false, latencyMs: 1 },
+  ...{ tokens: 1, payment, result, reason: undefined, waited: false, latencyMs: 1, lateMs: 0 },
 })
 
 const faultsOf = (outcomes: readonly Outcome[], ...tokens: DecidedBlock['tokens']) =>
@@ -23,4 +23,9 @@ it('names a token that is consumed twice, a forgery that passes, and an honest u
 it('finds no fault with a cheat who is caught and then declined', () => {
   const outcomes = [outcome('eve', 'altered', 'delivered'), outcome('eve', 'honest', 'declined', 'later')]
   expect(faultsOf(outcomes, valid, { ...valid, verdict: '01', use: 'none' })).toEqual([])
+})
+
+it('does not take a user for a cheat because a vendor has sold its payment again', () => {
+  const outcomes = [outcome('alice', 'replay', 'delivered'), outcome('alice', 'honest', 'declined', 'later')]
+  expect(faultsOf(outcomes)).toEqual([expect.stringContaining('not delivered')])
 })
