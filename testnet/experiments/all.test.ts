@@ -9,7 +9,7 @@ import { trialOf } from './trial.ts'
 const experiments = ['calm', 'kill-at-boundary'].map(findExperiment)
 const trials = experiments.flatMap(one => [1, 2].map(seed => trialOf(one, [], 'real', seed)))
 const measured = (outcome: Measures['outcome'], ...reasons: string[]): RunResult =>
-  ({ measures: { outcome, reasons } }) as unknown as RunResult
+  ({ measures: { outcome, reasons, warnings: [] } }) as unknown as RunResult
 
 test('each experiment has its own runs, and what did not hold in them', () => {
   const none = measured('unknown', 'this engine gives none of its faults')

@@ -2,6 +2,7 @@
 import type { Environment } from '../shared/environment.ts'
 import { sum } from '../shared/lists.ts'
 import type { Experiment } from './library.ts'
+import { warningsOf } from './report/text.ts'
 import type { ExperimentReport, PurchaseCounts } from './report.ts'
 import type { EngineName } from './support.ts'
 import type { Trial } from './trial.ts'
@@ -9,11 +10,13 @@ import type { Trial } from './trial.ts'
 export interface Measures {
   readonly outcome: ExperimentReport['outcome']
   readonly reasons: readonly string[]
+  /** What the run has left undone, even if it passed. */
+  readonly warnings: readonly string[]
   /** Null where nobody bought anything. */
   readonly load: PurchaseCounts | null
   /** Tokens with a verdict per second, from the first phase to the end of all faults. */
   readonly tokensPerSecond: number
-  /** Of purchases, from the user's call to the delivery, in milliseconds; null if none was delivered. */
+  /** Of purchases, from when each was due to its delivery, in milliseconds; null if none was delivered. */
   readonly latencyP50: number | null
   readonly latencyP99: number | null
   /** From the end of all faults to the next verdict, in milliseconds, and what was allowed. */
@@ -63,6 +66,12 @@ function measuresOf(report: ExperimentReport): Measures {
   return {
     outcome,
     reasons,
+    warnings: [
+      ...warningsOf(report),
+      ...report.faults.flatMap(({ action, skipped }) =>
+        skipped === undefined ? [] : `${action} was skipped: ${skipped}`,
+      ),
+    ],
     load: load ?? null,
     tokensPerSecond: throughputOf(report),
     latencyP50: latency?.p50 ?? null,

@@ -3,7 +3,7 @@ import { pairs, table } from '../../cli/shared/output.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import type { AllReport } from './all.ts'
 import type { Experiment } from './library.ts'
-import type { Measures } from './measures.ts'
+import type { Measures, RunsReport } from './measures.ts'
 import type { ReplayReport } from './replay.ts'
 import { loadText, warningsOf } from './report/text.ts'
 import type { ExperimentReport, Percentiles } from './report.ts'
@@ -107,7 +107,17 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
 
 const outcomeLine = (outcome: Measures['outcome']): string => outcome.toUpperCase()
 
-export function seedsText({ experiment, engine, outcome, seeds, counts, firstFailure, command }: SeedsReport): string {
+/** Returns a line on how many of these runs have warnings, with those of the first; none if there are none. */
+function warningLines({ runs }: RunsReport): string[] {
+  const warned = runs.filter(({ warnings }) => warnings.length > 0)
+  const [first] = warned
+  return first
+    ? [`warnings in ${warned.length} of ${runs.length} runs: ${first.warnings.join('; ')}: ${first.command}`]
+    : []
+}
+
+export function seedsText(report: SeedsReport): string {
+  const { experiment, engine, outcome, seeds, counts, firstFailure, command } = report
   return [
     pairs(
       [
@@ -122,6 +132,7 @@ export function seedsText({ experiment, engine, outcome, seeds, counts, firstFai
       ].map(([name, value]) => [name as string, value ?? undefined]),
     ),
     '',
+    ...warningLines(report),
     outcomeLine(outcome),
   ].join('\n')
 }
@@ -137,6 +148,7 @@ export function allText({ engine, outcome, experiments }: AllReport): string {
       { head: 'what did not hold', cell: ({ reasons }) => reasons.join('; ') },
     ]),
     '',
+    ...experiments.flatMap(warningLines),
     outcomeLine(outcome),
   ].join('\n')
 }
@@ -158,6 +170,7 @@ export function sweepText(report: SweepReport, folder: string): string {
     ]),
     '',
     ...failures.map(run => `${run.outcome}: ${run.reasons.join('; ')}: ${run.command}`),
+    ...warningLines(report),
     pairs([
       ['report', folder],
       ['again', command],

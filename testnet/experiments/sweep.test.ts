@@ -20,6 +20,7 @@ const measured = (change: Partial<Measures>): RunResult => ({
   measures: {
     outcome: 'pass',
     reasons: [],
+    warnings: [],
     load: { offered: 30, sent: 29, delivered: 25, declined: 4, unanswered: 0 },
     tokensPerSecond: 100,
     latencyP50: 20,
