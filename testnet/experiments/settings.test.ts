@@ -51,6 +51,17 @@ describe('withSettings', () => {
     expect(withSettings(changed, []).text).toContain('validators: 7')
   })
 
+  it('sets verdicts, and times of a fault that the file leaves out', () => {
+    const { manifest } = set('expect.verdicts.01=1', 'expect.verdicts.11=2', 'faults[0].for=1s', 'faults[0].every=4s')
+    expect(manifest.expect.verdicts).toEqual({ '01': 1, '11': 2 })
+    expect(manifest.faults[0]).toMatchObject({ every: 4_000 })
+  })
+
+  it('says so if a path leads into a single value', () => {
+    const change = () => withSettings(findExperiment('leader-crash'), [readSetting('faults[0].kill.nodes[0]=v1')])
+    expect(change).toThrow('faults[0].kill.nodes is a single value')
+  })
+
   it('keeps the rules for files, and names the change', () => {
     const failing = (...settings: string[]): unknown => {
       try {

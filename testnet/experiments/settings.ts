@@ -1,5 +1,5 @@
 // Values of an experiment set from the command line: by their path in the file, or by a short name if only one place has it.
-import { parseDocument } from 'yaml'
+import { isScalar, parseDocument } from 'yaml'
 import { MupibError } from '../../proto/errors.ts'
 import type { Experiment } from './library.ts'
 import { nearest } from './nearest.ts'
@@ -21,7 +21,7 @@ const shortNames = (): string[] =>
 /** The path that a name stands for: `validators`, `network.delay`, `faults[0].delay.by`. Throws `usage`. */
 export function parameterPath(name: string): Path {
   const written = name.split(/\.|\[|\]\.?/).filter(part => part !== '')
-  const path = written.map(part => (/^\d+$/.test(part) ? Number(part) : part))
+  const path = written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part))
   if (isScalarAt(path)) return path
   const home = homes.find(one => path.length === 1 && keysAt(one).includes(name) && isScalarAt([...one, name]))
   if (home) return [...home, name]
@@ -50,11 +50,17 @@ function scalarOf(text: string): string | number | boolean {
 /** The experiment with other values, read anew: it has to hold together with them. Throws `usage`, and `bad_input` as reading does. */
 export function withSettings(experiment: Experiment, settings: readonly Setting[]): Experiment {
   if (settings.length === 0) return experiment
-  const document = parseDocument(experiment.text)
+  const document = parseDocument(experiment.text, { stringKeys: true })
   for (const { path, value } of settings) {
-    if (path[0] === 'faults' && !document.hasIn(path.slice(0, 3)))
-      throw new MupibError('usage', `${experiment.reference} has no ${pathText(path.slice(0, 3))}`, {
+    const fault = path.slice(0, ['at', 'for', 'every'].includes(String(path[2])) ? 2 : 3)
+    if (path[0] === 'faults' && !document.hasIn(fault))
+      throw new MupibError('usage', `${experiment.reference} has no ${pathText(fault)}`, {
         hint: `it has ${experiment.manifest.faults.map(({ action }, at) => `faults[${at}].${action}`).join(', ') || 'no faults'}`,
+      })
+    const depth = path.findIndex((_, at) => isScalar(document.getIn(path.slice(0, at), true)))
+    if (depth >= 0)
+      throw new MupibError('usage', `${pathText(path.slice(0, depth))} is a single value in ${experiment.reference}`, {
+        hint: 'set that instead, or edit a copy of the file',
       })
     document.setIn(path, scalarOf(value))
   }
