@@ -240,6 +240,8 @@ function addEndurance(group: Command): void {
     .does(async (output, wanted: Wanted) => {
       if (wanted.kills + wanted.walletKills + wanted.powerLosses + wanted.flips + wanted.networkMinutes === 0)
         throw new MupibError('usage', 'say which faults, and how many', { hint: 'such as --kills 50' })
+      if (wanted.networkMinutes > 0 && wanted.validators === 1)
+        throw new MupibError('usage', 'one validator has no links to others', { hint: 'use --validators 4' })
       const { endure } = await import('./real/endurance.ts')
       await interruptible(async signal => {
         for await (const result of endure(wanted, line => output.progress(line), signal)) {

@@ -290,6 +290,16 @@ expect: {verdicts: {01: 3, 11: 4}}
         '4:5 faults[0]: comes while the same clock is still wrong (end the earlier fault first; a jump lasts)',
       ],
     ],
+    [
+      'a clock with two faults under different names',
+      'faults:\n  - clockJump: {nodes: validators, by: +1s}\n  - clockJump: {nodes: v1, by: +1s}',
+      ['3:5 faults[1]: comes while the same clock is still wrong (end the earlier fault first; a jump lasts)'],
+    ],
+    [
+      'a till that would keep its channels',
+      'load: {channels: {count: 1}}\nfaults:\n  - wipe: {nodes: till}',
+      ['3:11 faults[0].wipe: does not reach the stores of channels (name other processes)'],
+    ],
   ])('tells of %s', (_, text, problems) => {
     expect(told(text)).toEqual(problems)
   })

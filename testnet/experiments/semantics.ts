@@ -145,8 +145,11 @@ function choicesFor({ action }: Fault, at: number, { network }: Manifest): Flaw[
 }
 
 /** Refuses what would be reported, and not happen. */
-function idleIn(fault: Fault, at: number, { network }: Manifest): Flaw[] {
+function idleIn(fault: Fault, at: number, { network, load }: Manifest): Flaw[] {
   const path = ['faults', at, fault.action]
+  const replaced = fault.action === 'wipe' || fault.action === 'oldSnapshot' ? fault.nodes : []
+  if (load.channels && replaced.some(name => /^(all$|till$|client-)/.test(name)))
+    return [{ path, message: 'does not reach the stores of channels', hint: 'name other processes' }]
   if (fault.action === 'flood' && fault.what && !floodsBy[fault.by].some(what => what === fault.what))
     return [
       {
@@ -165,6 +168,10 @@ function idleIn(fault: Fault, at: number, { network }: Manifest): Flaw[] {
   return []
 }
 
+/** Returns whether a name stands for a process, alone or with others. */
+const covers = (name: string, process: string): boolean =>
+  name === process || name === 'all' || (name === 'validators' && /^(v\d+|leader)$/.test(process))
+
 /** Each clock has one shift, so the later of two faults would replace the other. */
 function clocksOf({ faults, phases }: Manifest): Flaw[] {
   const stretches = stretchesOf(faults, phases.faults).flatMap(({ fault: at, from, to }) => {
@@ -173,7 +180,12 @@ function clocksOf({ faults, phases }: Manifest): Flaw[] {
     return [{ at, from, to: fault.action === 'clockJump' ? phases.faults : to, nodes: fault.nodes }]
   })
   const second = stretches.find(({ from, nodes }, nth) =>
-    stretches.slice(0, nth).some(first => from < first.to && first.nodes.some(node => nodes.includes(node))),
+    stretches
+      .slice(0, nth)
+      .some(
+        first =>
+          from < first.to && first.nodes.some(one => nodes.some(other => covers(one, other) || covers(other, one))),
+      ),
   )
   const message = 'comes while the same clock is still wrong'
   return second ? [{ path: ['faults', second.at], message, hint: 'end the earlier fault first; a jump lasts' }] : []

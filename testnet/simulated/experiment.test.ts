@@ -48,6 +48,18 @@ describe('an experiment in a simulated world', () => {
     expect(other.traceHash).not.toBe(first.traceHash)
   })
 
+  it('keeps a paused process still on a slow processor, and parts the leader from a group that names it', async () => {
+    const { history } = await run({
+      faults: [
+        { pause: { nodes: 'v1' } },
+        { slowCpu: { nodes: 'v1', share: 0.9 } },
+        { at: '800ms', partition: { groups: [['leader'], ['v1', 'v2', 'v3', 'v4']] } },
+      ],
+    })
+    const ofPaused = history.filter(event => event.type === 'final' && event.node === 'v1')
+    expect(ofPaused.filter(({ at }) => at > 400 && at < 1_200)).toEqual([])
+  })
+
   it('is not affected by a run before it that broke off while connections were open', async () => {
     const { runSimulated } = await loadSimulated<typeof import('./experiment.ts')>('testnet/simulated/experiment.ts')
     const cut = runSimulated(manifestOf({}), { ...options, seed: 3, eventsMax: 3_000 })

@@ -53,8 +53,8 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
   const onError = (error: unknown): void => (currentLife()?.onError ?? fail)(error)
   process.on('unhandledRejection', onError).on('uncaughtException', onError)
   try {
-    const { warmUp, faults, settle } = manifest.phases
-    const until = warmUp + faults + settle + othersMs
+    const { warmUp, faults, settle, rest = 0 } = manifest.phases
+    const until = warmUp + faults + settle + rest + othersMs
     const isDone = (): boolean => result !== undefined || failure !== undefined
     await scheduler.run({ until, eventsMax: options.eventsMax ?? Number.POSITIVE_INFINITY, isDone })
   } finally {

@@ -61,6 +61,8 @@ export class Field {
   readonly #problems = new Map<string, ErrorCode>()
   /** Whose store is no longer what the process left. */
   readonly replaced = new Set<string>()
+  /** Processes between `pause` and `resume`, which a slow processor must not continue. */
+  readonly keptPaused = new Set<string>()
   /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
   readonly revoked = new Set<string>()
   /** Members whose key a thief can still use. A recovery would take its records for their own. */
@@ -196,6 +198,7 @@ export class Field {
 
   pause(name: string): Promise<void> {
     return this.exclusive(name, async () => {
+      this.keptPaused.add(name)
       await pauseActor(this.actor(name)).catch(unlessAbsent)
       if (!this.isPaused(name)) return
       this.#recorder.see({ type: 'life', node: name, state: 'paused', code: undefined })
@@ -204,6 +207,7 @@ export class Field {
 
   resume(name: string): Promise<void> {
     return this.exclusive(name, async () => {
+      this.keptPaused.delete(name)
       if (!this.isPaused(name)) return
       await resumeActor(this.actor(name)).catch(unlessAbsent)
       this.#recorder.see({ type: 'life', node: name, state: 'resumed', code: undefined })

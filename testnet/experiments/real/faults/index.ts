@@ -41,13 +41,16 @@ export const targetsOf = (action: Action): readonly string[] => ('nodes' in acti
 export async function runFaults(context: FaultContext, faults: readonly Fault[], phaseMs: number): Promise<void> {
   const start = performance.now()
   const skipped = new Set<number>()
-  // a fault that begins anew has ended before, however long that took
+  // a fault that begins anew has ended before, however long that took; it does not begin after the phase
   const turns = new Map<number, Promise<void>>()
   for (const stretch of stretchesOf(faults, phaseMs)) {
     const before = turns.get(stretch.fault) ?? Promise.resolve()
     turns.set(
       stretch.fault,
-      before.then(() => runStretch(context, faults[stretch.fault]!, stretch, start, skipped)),
+      before.then(async () => {
+        if (performance.now() - start < phaseMs)
+          await runStretch(context, faults[stretch.fault]!, stretch, start, skipped)
+      }),
     )
   }
   const all = Promise.all(turns.values())

@@ -79,7 +79,12 @@ const cutOnly = (rules: readonly LinkRule[]): LinkRule[] => rules.filter(({ rule
 
 export const partition: Begin<'partition'> = async (context, action) => {
   const { validators } = context.field
-  const groups = await Promise.all(action.groups.map(group => context.field.resolve(group)))
+  const resolved = await Promise.all(action.groups.map(group => context.field.resolve(group)))
+  // whoever leads leaves the group that has it by name
+  const leading = resolved[action.groups.findIndex(group => group.includes('leader'))]
+  const groups = resolved
+    .map(group => (group === leading ? group : group.filter(name => !leading?.includes(name))))
+    .filter(group => group.length > 0)
   const alone = validators.filter(name => !groups.flat().includes(name)).map(name => [name])
   const text = [...groups, ...alone].map(named).join(' | ')
   return held(context, cutOnly(partitionRules(validators, groups)), validators, text)
@@ -100,7 +105,9 @@ export const bridge: Begin<'bridge'> = async (context, action) => {
     left!.filter(name => !via.includes(name)),
     right!.filter(name => !via.includes(name)),
   )
-  const text = `${named(left!)} and ${named(right!)} meet only in ${named(via)}`
+  // whoever is on neither side reaches both
+  const bridges = field.validators.filter(name => via.includes(name) || ![...left!, ...right!].includes(name))
+  const text = `${named(left!)} and ${named(right!)} meet only in ${named(bridges)}`
   return held(context, ruleAll(between, { cut: true }), [...left!, ...via, ...right!], text)
 }
 

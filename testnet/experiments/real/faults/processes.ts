@@ -63,7 +63,7 @@ export const slowCpu: Begin<'slowCpu'> = async ({ field, signal }, { nodes, shar
     if (field.isRunning(name)) {
       await pauseActor(field.actor(name)).catch(() => {})
       await pauseFor(turnMs - onMs, ended)
-      await resumeActor(field.actor(name)).catch(() => {})
+      if (!field.keptPaused.has(name)) await resumeActor(field.actor(name)).catch(() => {})
     }
     await pauseFor(onMs, ended)
   }
