@@ -96,3 +96,9 @@ describe('a run', () => {
     expect(answers.some(({ charged, answer }) => charged > 0 && answer === 'at once')).toBe(true)
   })
 })
+
+test('the loss includes what is delivered and still queued at the end', () => {
+  const run = runSetting({ ...defaultSetting, initialBlockSize: 1_000, users: 1, doubleSpendRate: 0.5 }, 50, 1)
+  expect(run.blocks).toBe(0)
+  expect(run.grossLoss).toBeGreaterThan(0)
+})

@@ -1,4 +1,5 @@
 // The slotted simulation: in each slot users buy, then the ledger decides every block that waits, so that a verdict is there before the next slot.
+import { blockRisk } from '../../cli/auditor/risk.ts'
 import { Account, type AccountPurchase, type AccountRules, type DecidedBlock } from './account.ts'
 import { type DrawnPurchase, PurchaseDraws } from './purchases.ts'
 import type { RunResult, Setting } from './setting.ts'
@@ -17,7 +18,6 @@ class Tally {
   #blocks = 0
   #tokens = 0
   #risk = 0n
-  #grossLoss = 0n
   #blockSizes = 0
   #largestExposure = 0
 
@@ -32,18 +32,20 @@ class Tally {
     this.#largestExposure = Math.max(this.#largestExposure, account.largestExposure)
   }
 
-  #add({ tokens, risk, grossLoss }: DecidedBlock): void {
+  #add({ tokens, risk }: DecidedBlock): void {
     this.#blocks++
     this.#tokens += tokens
     this.#risk += risk
-    this.#grossLoss += grossLoss
   }
 
   /** `accountSlots`: over how many ends of a slot W is averaged. */
-  result(accountSlots: number): RunResult {
+  result(accountSlots: number, withholdingBp: number): RunResult {
     const count = (is: (purchase: AccountPurchase) => boolean): number => this.#purchases.filter(is).length
     const delivered = (hasWaited: boolean): number =>
       count(purchase => purchase.answer === 'approved' && purchase.hasWaited === hasWaited)
+    // what is still queued at the end has been paid for too
+    const approved = this.#purchases.filter(({ answer }) => answer === 'approved')
+    const { grossLoss } = blockRisk(approved, { tokenValue: 1n, withholdingBp })
     const risk = Number(this.#risk) / 10_000
     return {
       meanBlockSize: this.#blockSizes / accountSlots,
@@ -51,7 +53,7 @@ class Tally {
       tokens: this.#tokens,
       meanRisk: this.#blocks === 0 ? 0 : risk / this.#blocks,
       totalRisk: risk,
-      grossLoss: Number(this.#grossLoss) / 10_000,
+      grossLoss: Number(grossLoss) / 10_000,
       largestExposure: this.#largestExposure,
       purchases: this.#purchases.length + this.#skipped,
       deliveredAtOnce: delivered(false),
@@ -79,5 +81,5 @@ export function runSetting(setting: Setting, slots: number, seed: number): RunRe
       tally.decide(account)
     }
   }
-  return tally.result(slots * groups.length)
+  return tally.result(slots * groups.length, setting.withholdingBp)
 }

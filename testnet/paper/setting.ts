@@ -38,7 +38,7 @@ export interface RunResult {
   /** Mean over blocks of the auditor's risk (eqs 10–12): what it paid less what it received; negative is a gain. */
   readonly meanRisk: number
   readonly totalRisk: number
-  /** What the auditor paid for tokens that turned out invalid. */
+  /** What the auditor paid for invalid tokens, also if they have no verdict yet. */
   readonly grossLoss: number
   /** The most tokens that any account ever had delivered and not yet decided. */
   readonly largestExposure: number
