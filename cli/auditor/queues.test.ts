@@ -18,6 +18,7 @@ import { altered } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
 import { MoneyStore } from './money-store.ts'
+import { queueLimits } from './queues.ts'
 
 let world: AuditorWorld
 let first: Auditor
@@ -99,6 +100,20 @@ it('a refused block is not sent again and again because its bank is near the lim
   vi.spyOn(first.banks, 'isStrained').mockReturnValue(true)
   await world.buy(first, user, user.tokens.slice(0, 1))
   await until(() => first.queues.state(user.key)!.refusal)
+})
+
+it('the oldest queue is sent once all together hold too much, also after a restart', async () => {
+  world.onClose(() => first.close())
+  vi.spyOn(queueLimits, 'tokens', 'get').mockReturnValue(5)
+  const other = await world.user(4)
+  await world.buy(first, user, user.tokens.slice(0, 3))
+  await first.close()
+  first = await world.auditorAt(first.home, kept(store))
+  const queued = () => [user, other].map(({ key }) => first.queues.state(key)!.queuedTokens)
+  await world.buy(first, other, other.tokens.slice(0, 2))
+  expect(queued()).toEqual([3, 2])
+  await world.buy(first, other, other.tokens.slice(2, 3))
+  expect(queued()).toEqual([0, 3])
 })
 
 function buyDueIn(buyer: TestUser, ms: number): Promise<Bought> {

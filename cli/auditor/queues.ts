@@ -43,6 +43,9 @@ export interface QueueParts {
 /** Forged tokens may name any pay-by date, and are charged only once they are in a block. */
 const queuedMsMax = 30 * 86_400_000
 
+/** Queues are kept in memory, at up to 4.4 kB for a token. Beyond this many in all, the oldest are sent. */
+export const queueLimits = { tokens: 100_000 }
+
 /** Returns when a queued payment goes into a block at the latest, in milliseconds since 1970. */
 const sendBy = ({ payBy, deadline }: PaymentFacts): number => Math.min(payBy, deadline + queuedMsMax)
 
@@ -55,6 +58,9 @@ export class Queues {
   /** Users with a lost block that is taken up once their open block has its answer. */
   readonly #deferred = new Set<string>()
   readonly #takingUp = new TurnOfEach<string>()
+  /** Tokens of each queue that a flush would send, by user, oldest first; and their sum. */
+  readonly #waiting = new Map<string, number>()
+  #waitingTokens = 0
   #timer: NodeJS.Timeout | undefined
   #flushAt = Number.POSITIVE_INFINITY
   #blocks = 0
@@ -157,6 +163,7 @@ export class Queues {
   #setAside(name: string): void {
     this.#overtaken.set(name, this.#users.get(name) ?? this.#overtaken.get(name))
     this.#users.delete(name)
+    this.#noteWaiting(name, 0)
   }
 
   /** Throws `rate_limited` while a user's queue is unknown, because a lost block is being taken up. */
@@ -190,6 +197,10 @@ export class Queues {
       throw new MupibError('rate_limited', 'too many payments of this user wait for a verdict', {
         hint: 'present it again after the verdict',
       })
+    for (const oldest of this.#waiting.keys()) {
+      if (this.#waitingTokens <= queueLimits.tokens) break
+      this.#step(this.#users.get(oldest)!, { type: 'flush', now: Date.now() })
+    }
   }
 
   #keepUser({ name, terms, state, lastSequence }: User, last = state.last): Change {
@@ -394,26 +405,33 @@ export class Queues {
   }
 
   /** Plans to send a queue before its tokens can expire. */
-  #planFlush({ state }: User): void {
+  #planFlush({ name, state }: User): void {
     // A flush in progress will send them. A refused block would be refused again under this certificate, and a start
     // with another one plans anew.
-    if (state.isFlushing || state.refusal !== undefined) return
-    for (const { facts } of state.queue) {
-      if (sendBy(facts) >= this.#flushAt) continue
-      this.#flushAt = sendBy(facts)
-      clearTimeout(this.#timer)
-      this.#timer = setTimeout(() => this.#flushDue(), timerMsUntil(this.#flushAt))
-      this.#timer.unref()
-    }
+    const waits = !state.isFlushing && state.refusal === undefined
+    this.#noteWaiting(name, waits ? state.queuedTokens : 0)
+    if (waits) for (const { facts } of state.queue) if (sendBy(facts) < this.#flushAt) this.#wakeAt(sendBy(facts))
+  }
+
+  #noteWaiting(name: string, tokens: number): void {
+    this.#waitingTokens += tokens - (this.#waiting.get(name) ?? 0)
+    if (tokens > 0) this.#waiting.set(name, tokens)
+    else this.#waiting.delete(name)
+  }
+
+  #wakeAt(time: number): void {
+    this.#flushAt = time
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => (Date.now() < time ? this.#wakeAt(time) : this.#flushDue()), timerMsUntil(time))
+    this.#timer.unref()
   }
 
   #flushDue(): void {
     this.#flushAt = Number.POSITIVE_INFINITY
     const now = Date.now()
-    for (const user of this.#users.values()) {
-      const { queue, refusal } = user.state
-      if (refusal !== undefined) continue
-      if (queue.some(({ facts }) => sendBy(facts) <= now)) this.#step(user, { type: 'flush', now })
+    for (const name of this.#waiting.keys()) {
+      const user = this.#users.get(name)!
+      if (user.state.queue.some(({ facts }) => sendBy(facts) <= now)) this.#step(user, { type: 'flush', now })
       else this.#planFlush(user)
     }
   }
