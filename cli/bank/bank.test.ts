@@ -68,10 +68,18 @@ describe('issuing', () => {
     expect(() => bank.handOut(2)).toThrow(expect.objectContaining({ code: 'not_found' }))
   })
 
+  it('lists its publications in pages', async () => {
+    const bank = await (await setUp()).open()
+    for (let i = 0; i < 22; i++) await bank.issue({ holder: alice.publicKey, count: 1 })
+    const listed = async (before?: number) => (await bank.publications(before)).map(({ publication }) => publication)
+    expect(await listed()).toEqual(Array.from({ length: 20 }, (_, at) => at + 3))
+    expect(await listed(3)).toEqual([1, 2])
+  })
+
   it('lists its publications although one is dropped meanwhile', async () => {
     const bank = await (await setUp()).open()
     await bank.issue({ holder: alice.publicKey, count: 2 })
-    vi.spyOn(OwnRecordStore.prototype, 'numbers').mockResolvedValueOnce([1, 2])
+    vi.spyOn(OwnRecordStore.prototype, 'numbersBefore').mockResolvedValueOnce([1, 2])
     expect(await bank.publications()).toMatchObject([{ publication: 1 }])
   })
 

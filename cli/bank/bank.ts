@@ -330,7 +330,8 @@ export class Bank {
   async publish(): Promise<number[]> {
     const numbers = this.#records.sequence('publication').open.map(({ number }) => number)
     await this.#publish(numbers.at(-1) ?? 0)
-    return numbers
+    // a refusal that was being written at the start may have voided some
+    return numbers.filter(number => number <= this.#records.sequence('publication').decided.number)
   }
 
   async #publish(upTo: number): Promise<void> {
@@ -458,9 +459,9 @@ export class Bank {
     return reportBooks(this.#context)
   }
 
-  publications(): Promise<PublicationSummary[]> {
+  publications(before = Number.MAX_SAFE_INTEGER): Promise<PublicationSummary[]> {
     const { decided } = this.#records.sequence('publication')
-    return listPublications(this.#context, { final: decided.number, submitted: this.#publishUpTo })
+    return listPublications(this.#context, { final: decided.number, submitted: this.#publishUpTo }, before)
   }
 
   status(): Record<string, unknown> {

@@ -156,10 +156,11 @@ function addReading(bank: Command): void {
   bank
     .command('status')
     .description('what the bank has issued and published')
-    .examples('mupib bank status')
-    .does(async output => {
+    .option('--before <n>', 'list the 20 publications before this one (default: the newest)', wholeNumber(1, 10 ** 14))
+    .examples('mupib bank status', 'mupib bank status --before 100')
+    .does(async (output, { before }: { readonly before?: number }) => {
       await withBank(output, async operations => {
-        const [status, publications] = await Promise.all([operations.status(), operations.publications()])
+        const [status, publications] = await Promise.all([operations.status(), operations.publications(before)])
         output.result({ ...status, list: publications }, () => statusText(status, publications))
       })
     })
@@ -167,9 +168,8 @@ function addReading(bank: Command): void {
 
 function statusText(status: Record<string, unknown>, publications: readonly PublicationJson[]): string {
   const peers = status.peers as { connected: boolean }[]
-  const newest = publications.slice(-20)
   const rows = table(
-    newest,
+    publications,
     [
       { head: 'publication', cell: row => row.publication, right: true },
       { head: 'tokens', cell: row => row.tokens, right: true },

@@ -65,7 +65,7 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
       return { order: handed.order, ...handedOutToJson(handed) }
     },
     publish: async () => ({ published: await bank.publish() }),
-    publications: async () => (await bank.publications()).map(publicationToJson),
+    publications: async (before?: number) => (await bank.publications(before)).map(publicationToJson),
     tokens: async (publication: number, holder: string | undefined) =>
       handedOutToJson(bank.handOut(publication, holder === undefined ? {} : { holder: bytesOfHex(holder) })),
     takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
@@ -89,7 +89,7 @@ function remoteBank(home: BankHome, base: string): BankOperations {
     issue: request => call('POST', '/issue?publish=0', request),
     issueFinal: request => call('POST', '/issue', request),
     publish: () => call('POST', '/publish', {}),
-    publications: () => call('GET', '/publications'),
+    publications: before => call('GET', before === undefined ? '/publications' : `/publications?before=${before}`),
     tokens: (publication, holder) =>
       call('GET', `/publications/${publication}/tokens${holder === undefined ? '' : `?holder=${holder}`}`),
     takeBack: given => call('POST', '/returns', given),

@@ -77,6 +77,17 @@ export class OwnRecordStore {
     return listRows(this.#database, actorRange(actorPrefixes[kind]), numberOfKey)
   }
 
+  /** Returns the highest numbers below one, ascending. */
+  async numbersBefore(kind: SequenceKind, before: number, limit: number): Promise<number[]> {
+    const range = {
+      ...actorRange(actorPrefixes[kind]),
+      lt: actorKey(actorPrefixes[kind], before),
+      reverse: true,
+      limit,
+    }
+    return (await listRows(this.#database, range, numberOfKey)).reverse()
+  }
+
   /** Restores the sequences. Records are decided in order, so the newest answer shows how far a sequence has come. */
   async sequences(): Promise<Record<SequenceKind, OwnSequence>> {
     const [publications, returns] = await Promise.all([this.#sequence('publication'), this.#sequence('return')])

@@ -67,6 +67,7 @@ const statementRow = object(
 )
 const statementAbout = `entries of an account, oldest first. A page has ${statementRowsMax} at most; ask again with after= its last entry. format=csv gives text/csv`
 const statementPage = object({ account, rows: list(statementRow) })
+const publicationNumber = { type: 'string', pattern: '^[1-9][0-9]{0,14}$' }
 const statementQuery = object({}, { format: { type: 'string', enum: ['json', 'csv'] }, after: countText })
 const publicationRow = object({
   publication: number,
@@ -220,13 +221,15 @@ export const bankSchemas = {
     params: object({ record: hex(32) }),
   }),
   books: route("the bank's whole position, held to its journal", books),
-  publications: route('all publications', list(publicationRow)),
+  publications: route('the last 20 publications, or the last before a number', list(publicationRow), {
+    querystring: object({}, { before: publicationNumber }),
+  }),
   tokens: route("a final publication's tokens", object(handedOut), {
-    params: object({ number: { type: 'string', pattern: '^[1-9][0-9]{0,14}$' } }),
+    params: object({ number: publicationNumber }),
     querystring: object({}, { holder: hex(32) }),
   }),
   proof: route('that a publication is final', proof, {
-    params: object({ number: { type: 'string', pattern: '^[1-9][0-9]{0,14}$' } }),
+    params: object({ number: publicationNumber }),
   }),
   issue: route(
     'tokens for money of an account, at the operator; publish=0 leaves them unpublished',

@@ -217,7 +217,11 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, 
 function addTokenRoutes(server: FastifyInstance, operations: BankOperations, bank: Bank): void {
   const { status, publications, tokens, proof, issue, publish } = bankSchemas
   server.get('/status', { config: { access: 'anyone' }, schema: status }, () => operations.status())
-  server.get('/publications', { ...operatorScan, schema: publications }, () => operations.publications())
+  server.get<{ Querystring: { before?: string } }>(
+    '/publications',
+    { ...operatorScan, schema: publications },
+    ({ query: { before } }) => operations.publications(before === undefined ? undefined : Number(before)),
+  )
   server.get<{ Params: { number: string }; Querystring: { holder?: string } }>(
     '/publications/:number/tokens',
     { ...operatorScan, schema: tokens },

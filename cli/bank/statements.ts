@@ -231,12 +231,13 @@ export interface PublicationSummary {
   readonly expiry: number
 }
 
-/** Lists all publications, given the numbers up to which they are final and submitted. */
+/** Lists the last 20 publications before a number, given the numbers up to which they are final and submitted. */
 export async function listPublications(
   { records, tokens }: Context,
   upTo: { readonly final: number; readonly submitted: number },
+  before: number,
 ): Promise<PublicationSummary[]> {
-  const numbers = await records.numbers('publication')
+  const numbers = await records.numbersBefore('publication', before, 20)
   // the ledger may have refused some since they were counted
   return numbers
     .flatMap(number => tokens.publication(number) ?? [])
