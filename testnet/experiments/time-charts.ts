@@ -48,7 +48,7 @@ const quantities: readonly {
   },
   {
     name: 'latency',
-    title: 'Latency of purchases, from the call to the delivery',
+    title: 'Latency of purchases, from when they were due',
     yLabel: 'milliseconds',
     isLogarithmic: true,
     of: ({ latencyP50 }) => latencyP50,

@@ -26,7 +26,7 @@ function timePart(report: ExperimentReport): string {
     report.latency &&
       figure(
         'Latency of purchases',
-        'From the user’s call to the delivery; logarithmic',
+        'From when it was due to its delivery; logarithmic',
         latencyChart(report, 'purchases'),
         percentileLines,
       ),

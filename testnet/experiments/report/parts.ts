@@ -212,7 +212,7 @@ export function moneyPart(report: ExperimentReport): string {
       `<li><span class="swatch" style="background:${colour}"></span>${code} ${name}: ${countText(count)}</li>`,
   )
   const times: readonly (readonly [string, Percentiles | undefined])[] = [
-    ['Purchase, from the user’s call to the delivery', latency],
+    ['Purchase, from when it was due to its delivery', latency],
     ['Purchase that had to wait for a verdict', waiting],
     ['Token block, from handing in to verified verdict', verdictLatency],
   ]

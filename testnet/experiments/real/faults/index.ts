@@ -41,16 +41,13 @@ export const targetsOf = (action: Action): readonly string[] => ('nodes' in acti
 export async function runFaults(context: FaultContext, faults: readonly Fault[], phaseMs: number): Promise<void> {
   const start = performance.now()
   const skipped = new Set<number>()
-  // a fault that begins anew has ended before, however long that took; it does not begin after the phase
+  // a fault that begins anew has ended before, however long that took
   const turns = new Map<number, Promise<void>>()
   for (const stretch of stretchesOf(faults, phaseMs)) {
     const before = turns.get(stretch.fault) ?? Promise.resolve()
     turns.set(
       stretch.fault,
-      before.then(async () => {
-        if (performance.now() - start < phaseMs)
-          await runStretch(context, faults[stretch.fault]!, stretch, start, skipped)
-      }),
+      before.then(() => runStretch(context, faults[stretch.fault]!, stretch, { start, phaseMs, skipped })),
     )
   }
   const all = Promise.all(turns.values())
@@ -63,16 +60,17 @@ async function runStretch(
   context: FaultContext,
   fault: Fault,
   { fault: place, from, to }: Stretch,
-  start: number,
-  skipped: Set<number>,
+  { start, phaseMs, skipped }: { readonly start: number; readonly phaseMs: number; readonly skipped: Set<number> },
 ): Promise<void> {
   const { recorder, progress, signal } = context
   if (skipped.has(place)) return
+  const isTooLate = performance.now() - start >= phaseMs
   await whenPassed(start, from, signal)
   const { action } = fault
   const began = recorder.now
   let begun: Begun
   try {
+    if (isTooLate) throw new Skipped('the phase was over before it could begin again')
     begun = await beginFault(context, fault)
   } catch (error) {
     if (!(error instanceof Skipped)) throw failure(error, `${action} could not begin`)
