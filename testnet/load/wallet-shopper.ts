@@ -72,7 +72,7 @@ export class WalletShopper extends Shopper {
 
   /** Writes a backup to a new file. */
   async backUp(file: string): Promise<void> {
-    await this.#withWallet(wallet => backUp(wallet, file, undefined))
+    await this.#read(wallet => backUp(wallet, file, undefined))
   }
 
   /** Recovers until a restored wallet has found its orders and knows what became of every token, or the shopper closes. */
@@ -86,6 +86,17 @@ export class WalletShopper extends Shopper {
 
   #withWallet<T>(work: (wallet: Wallet) => Promise<T>): Promise<T> {
     return this.#restarting !== undefined ? this.#restarting.then(() => this.#withWallet(work)) : work(this.wallet)
+  }
+
+  /** Reads the wallet's store, and begins again if a restart closes it meanwhile. */
+  #read<T>(read: (wallet: Wallet) => Promise<T>): Promise<T> {
+    return this.#withWallet(wallet =>
+      read(wallet).catch(error => {
+        const isReplaced = this.#restarting !== undefined || wallet !== this.wallet
+        if (isReplaced && unlessBug(error).code === 'stopped') return this.#read(read)
+        throw error
+      }),
+    )
   }
 
   protected get free(): number {
@@ -165,7 +176,7 @@ export class WalletShopper extends Shopper {
 
   /** Its payments, with what vendors and auditors have signed about them. */
   async payments(): Promise<PaymentEntry[]> {
-    return (await this.#withWallet(wallet => wallet.history())).filter(entry => entry.kind === 'payment')
+    return (await this.#read(wallet => wallet.history())).filter(entry => entry.kind === 'payment')
   }
 
   async giveBack(): Promise<void> {
