@@ -157,3 +157,28 @@ it('starts a fetch under the same name right after it has found the last one unw
   await new Promise(setImmediate)
   expect(attempts).toBe(1)
 })
+
+it('asks a peer that held up one fetch last in the following ones, unless they prefer it, and not for ever', async () => {
+  const fetcher = new Fetcher({
+    async request(peer) {
+      if (peer === 1) vi.advanceTimersByTime(1_900)
+      return { type: 'certificates', certificates: [] }
+    },
+    peers: () => [0, 1, 2],
+    blame: () => {},
+    failed: () => {},
+  })
+  const request = () => ({ type: 'certificates' as const, view: 1 })
+  const askedFirst = (name: string, preferred?: number) =>
+    new Promise<number>(resolve => {
+      const attempt = (peer: number): Attempt => {
+        resolve(peer)
+        return 'done'
+      }
+      fetcher.pursue(name, preferred, () => true, request, attempt)
+    })
+  for (const name of ['first', 'again']) expect(await askedFirst(name, 1)).toBe(1)
+  for (const name of ['a', 'b', 'c']) expect(await askedFirst(name)).not.toBe(1)
+  vi.advanceTimersByTime(60_000)
+  expect([await askedFirst('d'), await askedFirst('e'), await askedFirst('f')]).toContain(1)
+})

@@ -45,6 +45,12 @@ const silenceMsMost = 60_000
 /** A peer rests this many times as long as its last answer took. */
 const restFactor = 4
 
+/**
+ * A peer that takes this long can make a view time out, so for a while fetches ask it last. Not those that prefer it:
+ * liars would then be asked before an honest leader, which may be the only one with the records.
+ */
+const tardy = { fromMs: 500, lastsMs: 60_000 }
+
 /** What a fetch has learned about one peer. */
 interface Pace {
   slowness: number
@@ -112,6 +118,8 @@ export class Fetcher {
   readonly #ports: FetcherPorts
   readonly #missing = new Set<string>()
   readonly #pauses = new Set<() => void>()
+  /** Until when each peer is asked last. Monotonic milliseconds. */
+  readonly #tardyUntil = new Map<number, number>()
   #stopped = false
   #turn = 0
 
@@ -175,7 +183,9 @@ export class Fetcher {
         const terms = paces.termsFor(peer, peers)
         const askedAt = performance.now()
         const response = await this.#ask(peer, request(terms.slowness), terms)
-        paces.note(peer, terms, performance.now() - askedAt, response)
+        const tookMs = performance.now() - askedAt
+        paces.note(peer, terms, tookMs, response)
+        if (tookMs >= tardy.fromMs) this.#tardyUntil.set(peer, performance.now() + tardy.lastsMs)
         if (response === 'timeout') continue
         const outcome = response && (await this.#attempt(peer, response, attempt))
         if (!goesOn(outcome === 'done')) return
@@ -213,14 +223,15 @@ export class Fetcher {
     }
   }
 
-  /** Returns the preferred peer first, then the others from a moving start, so that no peer carries the whole load. */
+  /** Returns the preferred peer first, then the others from a moving start, so that no peer carries the whole load. Tardy ones come last. */
   #order(preferred: number | undefined, only: number | undefined): number[] {
     const peers = this.#ports.peers()
     if (only !== undefined) return peers.includes(only) ? [only] : []
     const start = peers.length === 0 ? 0 : this.#turn++ % peers.length
     const rotated = [...peers.slice(start), ...peers.slice(0, start)]
-    if (preferred === undefined || !peers.includes(preferred)) return rotated
-    return [preferred, ...rotated.filter(peer => peer !== preferred)]
+    const now = performance.now()
+    const rank = (peer: number): number => (peer === preferred ? 0 : (this.#tardyUntil.get(peer) ?? 0) > now ? 2 : 1)
+    return rotated.sort((a, b) => rank(a) - rank(b))
   }
 
   #pause(ms: number): Promise<void> {
