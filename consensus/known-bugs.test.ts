@@ -110,7 +110,7 @@ describe('nodes split over which certificate opened a view', () => {
       const [message] = only(sent, 'broadcast').flatMap(effect =>
         effect.message.type === 'proposal' ? [effect.message] : [],
       )
-      const effects = follower.feed({ type: 'proposal', from: 2, proposal: message!.proposal })
+      const effects = follower.feed({ type: 'proposal', proposal: message!.proposal })
       expect(votesIn(effects)).toContain('notarize 2')
     }
   })

@@ -52,6 +52,7 @@ export function propose(turn: Turn, view: number, parent: Digest, records: reado
   const extension = findExtension(turn)
   if (extension?.parent.digest !== parent) return
   const proposal = createProposal(turn, extension, records)
+  core.firstSigned = Math.min(core.firstSigned, view)
   round.own.proposal = proposal
   round.proposal = proposal
   round.proposedAt = turn.now

@@ -6,6 +6,7 @@ import {
   type Core,
   entryCertificates,
   finalView,
+  forgottenView,
   isInWindow,
   leaderAt,
   sameBallot,
@@ -24,7 +25,7 @@ export const heldVotesOf = (core: Core, validator: number): HeldVotes | undefine
  */
 export function certificatesFor(core: Core, view: number): QuorumCertificate[] {
   if (view <= finalView(core)) return core.final.certificate ? [core.final.certificate] : []
-  return entryCertificates(core, view + 1)
+  return entryCertificates(core, (view <= forgottenView(core) ? core.finalizedView : view) + 1)
 }
 
 /**
@@ -32,7 +33,7 @@ export function certificatesFor(core: Core, view: number): QuorumCertificate[] {
  * already held for a past view.
  */
 export const isCertificateMissing = (core: Core, view: number): boolean =>
-  view > finalView(core) && (view >= core.view || !core.rounds.get(view)?.nullification)
+  view > forgottenView(core) && (view >= core.view || !core.rounds.get(view)?.nullification)
 
 /** Returns whether an answer to `fetchBlock` is still awaited. */
 export const isBlockMissing = (core: Core, digest: Digest): boolean => core.fetching.has(digest)
@@ -56,10 +57,10 @@ function isProposalWanted(core: Core, { block, parentCertificate, nullifications
 }
 
 function isCertificateWanted(core: Core, certificate: QuorumCertificate): boolean {
-  if (certificate.view < finalView(core)) return false
   if (certificate.view === finalView(core)) {
     return certificate.kind === 'finalize' && certificate.digest !== core.final.block.digest
   }
+  if (certificate.view <= forgottenView(core)) return false
   const round = core.rounds.get(certificate.view)
   const held = round && certificateOf(round, certificate.kind)
   return !held || (certificate.kind === 'finalize' && held.digest !== certificate.digest)

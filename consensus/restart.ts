@@ -5,6 +5,7 @@ import {
   type Core,
   entryCertificates,
   finalView,
+  forgottenView,
   journal,
   noVotes,
   type OwnRecord,
@@ -26,6 +27,7 @@ export function createCore(config: CoreConfig, restored: Restored): Core {
     config,
     ...sizesOf(config.validators),
     final: { ...tip, certificate },
+    finalizedView: tipView,
     view: tipView + 1,
     witnessedFrom: tipView + 1,
     rounds: new Map(),
@@ -40,6 +42,7 @@ export function createCore(config: CoreConfig, restored: Restored): Core {
     assistedAt: new Map(),
     signing: 'asking',
     signFrom: 0,
+    firstSigned: Number.POSITIVE_INFINITY,
     suspendedView: undefined,
     rejoin,
     answered: new Set(),
@@ -168,6 +171,8 @@ function isUnknownToJournal(core: Core, held: HeldVotes): boolean {
   // Votes signed since the start are forgotten once their view is decided. A node that has stopped may have signed
   // some.
   if ((core.signing === 'may' || core.signing === 'stopped') && held.view <= finalView(core)) return false
+  // Rule 7c forgets them sooner. An earlier vote still shows that a store was lost.
+  if (held.view >= core.firstSigned && held.view <= forgottenView(core)) return false
   const own = core.rounds.get(held.view)?.own
   const isKnown = (vote: Vote): boolean => {
     const since = own?.[vote.kind]

@@ -39,6 +39,8 @@
 //     b. If blocks are missing, pass the finalization on, in case those who hold them do not know it, and fetch final
 //        blocks. A finalization that proves them counts like any other. Ancestors of a block that this node has voted
 //        for are fetched one by one as well (6c).
+//     c. While far behind, forget views more than the vote window below the newest finalization. Of their blocks, keep
+//        those up to the last that this node has executed or voted for; the others come with the catch-up.
 //  8. Upon a start: restore the journal and follow at once, but sign nothing
 //     a. until q−1 others have reported which votes of this key they hold in its newest view (if n = 1, sign at once);
 //     b. then sign, and resend stored votes of undecided views instead of signing new ones.
@@ -72,6 +74,7 @@ import {
   type Core,
   elapsedAt,
   finalView,
+  forgottenView,
   isInWindow,
   journal,
   leaderAt,
@@ -100,6 +103,7 @@ import {
   commitFinal,
   execute,
   executeNeeded,
+  forgetFarBehind,
   forgetOldRounds,
   moveTip,
   needBlock,
@@ -170,6 +174,9 @@ function absorb(turn: Turn, input: Input): void {
     case 'advanced':
       advance(turn, input.tip, input.certificate)
       break
+    case 'split':
+      stopAtSplit(turn, input.certificate)
+      break
   }
 }
 
@@ -213,6 +220,7 @@ function start(turn: Turn): void {
   askHeldVotes(turn)
   staySuspended(turn)
   for (const digest of core.certified.keys()) needBlock(turn, digest)
+  forgetFarBehind(core)
 }
 
 /** Rules 8b and 8e: resends and counts stored votes, then catches up on what was missed while not signing. */
@@ -246,7 +254,7 @@ function count(turn: Turn, vote: Vote): void {
 
 /** Rule 5c. */
 function isRepeatedNullify(core: Core, { kind, view, signer }: Vote): boolean {
-  return kind === 'nullify' && (view <= finalView(core) || !!core.rounds.get(view)?.votes.get(signer)?.nullify)
+  return kind === 'nullify' && (view <= forgottenView(core) || !!core.rounds.get(view)?.votes.get(signer)?.nullify)
 }
 
 function assist(turn: Turn, peer: number): void {
@@ -260,12 +268,10 @@ function assist(turn: Turn, peer: number): void {
 function takeCertificate(turn: Turn, certificate: QuorumCertificate): void {
   const { core } = turn
   const { kind, view, digest } = certificate
-  if (isSplit(core, certificate)) {
-    if (core.signing !== 'stopped') report(turn, { type: 'split', certificate })
-    core.signing = 'stopped'
-  }
-  if (view <= finalView(core) || !storeCertificate(core, certificate)) return
-  journal(turn, { type: 'certificate', certificate }, false)
+  if (isSplit(core, certificate)) stopAtSplit(turn, certificate)
+  if (view <= forgottenView(core) || !storeCertificate(core, certificate)) return
+  // A node that has stopped never prunes its journal.
+  if (core.signing !== 'stopped') journal(turn, { type: 'certificate', certificate }, false)
   countSignatures(turn, certificate)
   if (kind !== 'finalize') broadcast(turn, { type: 'certificate', certificate })
   if (kind === 'nullify') report(turn, { type: 'nullified', view })
@@ -290,6 +296,11 @@ function isSplit(core: Core, { kind, view, digest }: QuorumCertificate): boolean
   return held !== undefined && held.digest !== digest
 }
 
+function stopAtSplit(turn: Turn, certificate: QuorumCertificate): void {
+  if (turn.core.signing !== 'stopped') report(turn, { type: 'split', certificate })
+  turn.core.signing = 'stopped'
+}
+
 /** Rules 4a, 6a and 7. May skip views, because a certificate proves that a quorum was there. */
 function enter(turn: Turn, view: number, by: 'notarize' | 'nullify' | 'final'): void {
   const { core } = turn
@@ -303,6 +314,7 @@ function enter(turn: Turn, view: number, by: 'notarize' | 'nullify' | 'final'): 
   core.building = undefined
   core.held = undefined
   forgetOldRounds(turn)
+  forgetFarBehind(core)
   report(turn, { type: 'entered', view, leader: leaderAt(core, view), by })
 }
 
@@ -310,6 +322,7 @@ function enter(turn: Turn, view: number, by: 'notarize' | 'nullify' | 'final'): 
 function cast(turn: Turn, ballot: Ballot): void {
   const { core } = turn
   const vote = core.config.signer.vote(ballot)
+  core.firstSigned = Math.min(core.firstSigned, ballot.view)
   roundOf(core, ballot.view).own[ballot.kind] = vote
   journal(turn, { type: 'ownVote', vote }, true)
   broadcast(turn, { type: 'vote', vote })

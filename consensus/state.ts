@@ -125,6 +125,8 @@ export interface Core {
   readonly quorum: number
   readonly faults: number
   final: FinalTip
+  /** Highest view of a finalization that was stored. It is above the tip's while this node is behind. */
+  finalizedView: number
   view: number
   /** First of the consecutive views that this node has entered one by one. */
   witnessedFrom: number
@@ -147,6 +149,8 @@ export interface Core {
   signing: Signing
   /** This node signs no vote for an earlier view (rule 8d). */
   signFrom: number
+  /** Lowest view in which this node has signed since its start; infinite before that. */
+  firstSigned: number
   /** Newest view for which others hold own votes that the journal lacks. */
   suspendedView: number | undefined
   readonly rejoin: boolean
@@ -210,6 +214,12 @@ export function roundOf(core: Core, view: number): Round {
 }
 
 export const finalView = (core: Core): number => core.final.block.header.view
+
+/**
+ * Rule 7c: returns the view up to which no votes or certificates are kept. This node signs nothing there any more,
+ * because those views are final here or outside the window.
+ */
+export const forgottenView = (core: Core): number => Math.max(finalView(core), core.finalizedView - bounds.voteWindow)
 
 export const leaderAt = (core: Core, view: number): number => leaderOf(view, core.config.validators)
 

@@ -5,7 +5,7 @@ import {
   bounds,
   type Core,
   fetchCertificate,
-  finalView,
+  forgottenView,
   isInWindow,
   noVotes,
   type Round,
@@ -69,7 +69,10 @@ export function storeCertificate(core: Core, certificate: QuorumCertificate): bo
   }
   if (!round.notarization && !round.finalization) round.notarizedAt = core.elapsed
   if (certificate.kind === 'notarize') round.notarization = certificate
-  else round.finalization = certificate
+  else {
+    round.finalization = certificate
+    core.finalizedView = Math.max(core.finalizedView, certificate.view)
+  }
   if (certificate.kind === 'finalize' || !core.certified.has(certificate.digest)) {
     core.certified.set(certificate.digest, certificate)
   }
@@ -159,9 +162,9 @@ export function fetchIfBehind(turn: Turn): void {
   fetchCertificate(turn, ahead[core.faults]! - 1)
 }
 
-/** Drops every view that the final tip decides. */
+/** Drops every view that the final tip decides, or a much later finalization. */
 export function forgetFinalViews(core: Core): void {
-  const view = finalView(core)
+  const view = forgottenView(core)
   for (const key of core.rounds.keys()) if (key <= view) core.rounds.delete(key)
   for (const key of core.askedAt.keys()) if (key <= view) core.askedAt.delete(key)
   for (const [digest, certificate] of core.certified) if (certificate.view <= view) core.certified.delete(digest)

@@ -1,7 +1,7 @@
 // The tree of blocks above the final tip: which are fetched, executed, committed (rule 7) and dropped.
 import type { Block, QuorumCertificate } from '../proto/chain.ts'
 import { type Digest, zeroDigest } from '../proto/hash.ts'
-import { type BlockNode, bounds, broadcast, type Core, report, type Turn } from './state.ts'
+import { type BlockNode, bounds, broadcast, type Core, finalView, forgottenView, report, type Turn } from './state.ts'
 import { forgetFinalViews } from './tally.ts'
 import type { FinalBlock } from './types.ts'
 
@@ -10,6 +10,7 @@ export function addBlock(turn: Turn, block: Block): void {
   const { core } = turn
   const isWanted = core.fetching.delete(block.digest) || core.certified.has(block.digest)
   if (core.blocks.has(block.digest) || !canBecomeFinal(core, block)) return
+  if (block.header.view <= forgottenView(core) && block.header.view > workedView(core)) return
   core.blocks.set(block.digest, {
     block,
     needed: false,
@@ -130,6 +131,8 @@ export function commitFinal(turn: Turn): boolean {
   finalizations.sort((a, b) => b.view - a.view)
   for (const certificate of finalizations) {
     if (core.signing === 'stopped') return false
+    // Only the newest can start a catch-up. Walking down from each would take quadratic time.
+    if (certificate !== finalizations[0] && core.blocks.get(certificate.digest)?.execution !== 'done') continue
     const { nodes, complete } = chainTo(core, certificate.digest)
     if (complete) {
       const blocks = finalBlocks(turn, nodes, certificate)
@@ -203,6 +206,10 @@ export function moveTip(turn: Turn, tip: FinalBlock, certificate: QuorumCertific
     if (block.digest !== tip.block.digest) lost.add(block.digest)
   }
   if (lost.size > 0) turn.effects.push({ type: 'abandon', digests: [...lost] })
+  endNeedlessFetches(core)
+}
+
+function endNeedlessFetches(core: Core): void {
   const wanted = new Set<Digest>(core.certified.keys())
   for (const { needed, block } of core.blocks.values()) if (needed) wanted.add(block.header.parent)
   for (const digest of core.fetching) if (!wanted.has(digest)) core.fetching.delete(digest)
@@ -230,4 +237,24 @@ export function forgetOldRounds({ core, effects }: Turn): void {
     core.revision++
     effects.push({ type: 'abandon', digests: [digest] })
   }
+}
+
+/** Returns the view of the last block that this node has voted for or begun to execute. */
+function workedView(core: Core): number {
+  let view = finalView(core)
+  for (const { block, journaled, execution } of core.blocks.values())
+    if (journaled || execution !== 'none') view = Math.max(view, block.header.view)
+  return view
+}
+
+/** Rule 7c. Otherwise each step would take the longer, the more the others decide while this node catches up. */
+export function forgetFarBehind(core: Core): void {
+  const forgotten = forgottenView(core)
+  if (forgotten === finalView(core)) return
+  forgetFinalViews(core)
+  const worked = workedView(core)
+  for (const [digest, { block }] of core.blocks)
+    if (block.header.view > worked && block.header.view <= forgotten) core.blocks.delete(digest)
+  core.revision++
+  endNeedlessFetches(core)
 }

@@ -59,7 +59,7 @@ export type Input =
   | { readonly type: 'start' }
   /** The armed timer ran out. */
   | { readonly type: 'timer' }
-  | { readonly type: 'proposal'; readonly from: number; readonly proposal: Proposal }
+  | { readonly type: 'proposal'; readonly proposal: Proposal }
   | { readonly type: 'vote'; readonly vote: Vote }
   | { readonly type: 'certificate'; readonly certificate: QuorumCertificate }
   /** A fetched block. Its digest is right; nothing else about it has been checked. */
@@ -84,6 +84,8 @@ export type Input =
    * certificate finalizes the tip or a later block, because a long run is stored in pieces.
    */
   | { readonly type: 'advanced'; readonly tip: FinalBlock; readonly certificate: QuorumCertificate }
+  /** Answer to `catchUp`: the certificate finalizes a chain that does not contain the tip. */
+  | { readonly type: 'split'; readonly certificate: QuorumCertificate }
 
 /** What to write to the journal; see `persist` for when. */
 export type JournalEntry =

@@ -151,7 +151,7 @@ export class Lone {
   }
 
   propose(...args: Parameters<typeof proposal>): Effect[] {
-    return this.feed({ type: 'proposal', from: 0, proposal: proposal(...args) })
+    return this.feed({ type: 'proposal', proposal: proposal(...args) })
   }
 
   work(...records: number[]): Effect[] {

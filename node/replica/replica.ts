@@ -326,11 +326,7 @@ export class Replica {
     if (!this.injected.machine.isWanted(message, Date.now())) return
     if (!this.#isSigned(message))
       throw new MupibError('bad_signature', `a ${message.type} whose signature does not hold`)
-    if (message.type !== 'proposal') this.#loop.pushFrom(origin, message)
-    else {
-      const from = leaderOf(message.proposal.block.header.view, this.#options.genesis.validators.length)
-      this.#loop.pushFrom(origin, { ...message, from })
-    }
+    this.#loop.pushFrom(origin, message)
   }
 
   #isSigned(message: Message): boolean {

@@ -1,4 +1,5 @@
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { Input } from '../../consensus/types.ts'
 import { encodeBlock } from '../../proto/chain.ts'
 import { decodeFinality, encodeFinality } from '../../proto/finality.ts'
 import type { Genesis } from '../../proto/genesis.ts'
@@ -41,6 +42,9 @@ async function catchUp(
       blame: peer => blamed.push(peer),
       failed: reject,
     })
+    const rejectSplit = ([input]: readonly Input[]): void => {
+      if (input?.type === 'split') reject(new Error('split'))
+    }
     const catchUp = new BlockSync({
       network: home.network,
       executor,
@@ -49,7 +53,7 @@ async function catchUp(
       write: operations => home.database.write(operations, { sync: true }),
       committing: () => [],
       committed: () => {},
-      exclusive: task => void (isStopped || task().catch(reject)),
+      exclusive: task => void (isStopped || task().then(rejectSplit, reject)),
       blame: peer => blamed.push(peer),
       progress: height => {
         if (height < target) return
@@ -112,6 +116,18 @@ describe('catching up', () => {
     const source = await ahead.restart()
     expect(await catchUp(behind, source, [liar, honest])).toEqual([0])
     expect(isKept).toBe(comes)
+  })
+
+  it('tells the core if another chain is proved final, and asks no further', async () => {
+    const [ahead, behind] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
+    for (const ledger of [behind, ahead, ahead]) {
+      await ledger.extend([ledger.publication(ledger === ahead ? 1 : 2)])
+      await ledger.finalize()
+    }
+    const peer = vi.fn<Peer>(request => ahead.answer(request))
+    await expect(catchUp(behind, ahead, [peer])).rejects.toThrow('split')
+    await new Promise(resolve => setImmediate(resolve))
+    expect(peer).toHaveBeenCalledOnce()
   })
 
   it('refuses a run that leaves out the block after the tip, even if that block was executed before', async () => {

@@ -177,6 +177,12 @@ export class BlockSync {
     // The tip may have advanced since the request was sent.
     const fresh = blocks.filter(({ block }) => block.header.height > tip.header.height)
     if (fresh.length === 0) return []
+    const { height, parent } = fresh[0]!.block.header
+    if (height === tip.header.height + 1 && parent !== tip.digest) {
+      // The run is proved, so two chains are final, and no peer can help.
+      this.#target = 0
+      return [{ type: 'split', certificate: finality.certificate }]
+    }
     // The parent must be final, not just known; otherwise a run could omit a notarized block and still be executed.
     if (fresh[0]!.block.header.parent !== tip.digest)
       throw new MupibError('bad_proof', 'a run that does not start after the tip')
