@@ -14,7 +14,7 @@ import { killActor, restartActor } from '../network/control.ts'
 import { localTokenValue } from '../network/create.ts'
 import type { Actor } from '../network/folders.ts'
 import { type Progress, type RunningNetwork, type UpOptions, upNetwork } from '../network/network.ts'
-import { cpuSeconds } from '../network/process-table.ts'
+import { cpuCounter } from '../network/process-table.ts'
 import { sum } from '../shared/lists.ts'
 import { openScratch } from '../shared/scratch.ts'
 import { assertAllValid } from './block-load.ts'
@@ -41,18 +41,17 @@ export interface Measured {
   readonly cpu: ReadonlyMap<string, number>
 }
 
-/** Starts a stretch of the clock and of all CPU counters; the function it returns ends it. */
-export function measure({ processes }: Pick<RunningNetwork, 'processes'>): () => Measured {
-  const cpuNow = (): Map<string, number> => {
-    const { user, system } = process.cpuUsage()
-    const ofNetwork = [...processes].map(([name, { run }]) => [name, cpuSeconds(run.pid) ?? 0] as const)
-    return new Map([...ofNetwork, ['client', (user + system) / 1e6]])
+/** Starts a stretch of the clock and of all CPU counters; the function it returns ends it, or throws `stopped`. */
+export function measure(
+  processes: Iterable<readonly [string, { readonly run: { readonly pid: number } }]>,
+): () => Measured {
+  const counters = [...processes].map(([name, { run }]) => [name, cpuCounter(name, run.pid)] as const)
+  const [ownBefore, start] = [process.cpuUsage(), performance.now()]
+  return () => {
+    const { user, system } = process.cpuUsage(ownBefore)
+    const cpu = new Map(counters.map(([name, used]) => [name, used()])).set('client', (user + system) / 1e6)
+    return { seconds: (performance.now() - start) / 1000, cpu }
   }
-  const [cpuBefore, start] = [cpuNow(), performance.now()]
-  return () => ({
-    seconds: (performance.now() - start) / 1000,
-    cpu: new Map([...cpuNow()].map(([name, seconds]) => [name, seconds - (cpuBefore.get(name) ?? 0)])),
-  })
 }
 
 /** Returns the CPU seconds of all processes but this one. */
@@ -155,7 +154,7 @@ function benchNetwork(
     network,
     genesis,
     auditor,
-    measure: () => measure({ processes }),
+    measure: () => measure(processes),
     publish,
     async startOver(meanwhile) {
       const { validators } = network.files

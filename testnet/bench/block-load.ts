@@ -34,6 +34,8 @@ export async function prepareBlocks(
 
 export interface BlockLoadOptions {
   readonly inFlight: number
+  /** Blocks for each second that is waited. On a faster network, each wait ends sooner and leaves blocks for the next. */
+  readonly preparedPerSecond?: number
   /** Shortest time from one block to the one that replaces it, in milliseconds. */
   readonly everyMs?: number
   /** Called with every answer. */
@@ -44,12 +46,15 @@ export class BlockLoad {
   /** Resolves when no block is left or the load has stopped; rejects if a block fails. */
   readonly ended: Promise<unknown>
   readonly #latenciesMs: number[] = []
+  readonly #preparedPerSecond: number
   #isStopped = false
   #isUsedUp = false
+  #onProgress = (): void => {}
 
   /** Takes blocks from the iterator as needed, so the next load can continue with the rest. */
   constructor(client: LedgerClient, blocks: Iterator<Uint8Array>, options: BlockLoadOptions) {
-    const { inFlight, everyMs = 0, onDecided } = options
+    const { inFlight, everyMs = 0, onDecided, preparedPerSecond = Number.POSITIVE_INFINITY } = options
+    this.#preparedPerSecond = preparedPerSecond
     const lane = async (): Promise<void> => {
       while (!this.#isStopped) {
         const { value: bytes } = blocks.next()
@@ -62,6 +67,7 @@ export class BlockLoad {
         const latencyMs = performance.now() - submittedAt
         this.#latenciesMs.push(latencyMs)
         onDecided?.(answer)
+        this.#onProgress()
         if (latencyMs < everyMs) await pause(everyMs - latencyMs)
       }
     }
@@ -75,9 +81,18 @@ export class BlockLoad {
     return this.#latenciesMs.length
   }
 
-  /** Waits while the load runs. Returns early if no block is left, and throws if one fails. */
+  /**
+   * Waits while the load runs, and throws if a block fails. Returns early if no block is left, or none of those that
+   * were prepared for these seconds.
+   */
   async pass(seconds: number, signal: AbortSignal): Promise<void> {
-    await atMost(seconds * 1_000, unlessAborted(signal, this.ended))
+    const decidedMax = this.decided + seconds * this.#preparedPerSecond
+    const enough = new Promise<void>(resolve => {
+      this.#onProgress = () => {
+        if (this.decided >= decidedMax) resolve()
+      }
+    })
+    await atMost(seconds * 1_000, unlessAborted(signal, Promise.race([this.ended, enough])))
   }
 
   /** Waits as `pass` does; returns the milliseconds that each block decided meanwhile took. Throws `timeout` or `usage` if there is none. */

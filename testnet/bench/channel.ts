@@ -9,8 +9,8 @@ import { openMarket, openUser } from '../load/market.ts'
 import { restartActor } from '../network/control.ts'
 import { type Actor, actorNamed, writeJson } from '../network/folders.ts'
 import { onScratchNetwork, type Progress } from '../network/network.ts'
-import { cpuSeconds } from '../network/process-table.ts'
-import type { BenchRow } from './row.ts'
+import { cpuCounter } from '../network/process-table.ts'
+import type { BenchOptions, BenchRow } from './row.ts'
 
 /** One vendor per measurement. `ahead`: units paid before they are served. */
 const tills = [
@@ -21,6 +21,8 @@ const tills = [
 ] as const
 const expiresInMs = 86_400_000
 const payments = limits.channelPayments
+/** Leaves most of the channel to the measurement. */
+const warmUpPaymentsMax = payments / 8
 
 /** Restarts a vendor with another number of locks to check together. Returns the process id. */
 async function restartWith(till: Actor, lockBatch: number): Promise<number> {
@@ -30,7 +32,11 @@ async function restartWith(till: Actor, lockBatch: number): Promise<number> {
 }
 
 /** Returns payments per second and the CPU time of both sides, measuring each way to pay for an equal part of the time. */
-export function benchChannel(seconds: number, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
+export function benchChannel(
+  { seconds, warmUp }: BenchOptions,
+  progress: Progress,
+  signal: AbortSignal,
+): Promise<BenchRow[]> {
   const vendors = tills.map(({ name }) => name)
   return onScratchNetwork({ validators: 1, vendors }, progress, signal, async network => {
     const ending = new AbortController()
@@ -41,12 +47,15 @@ export function benchChannel(seconds: number, progress: Progress, signal: AbortS
         const pid = await restartWith(actorNamed(network.files, name), lockBatch)
         const channels = await WalletChannels.open(home, ending.signal)
         const { channel } = await channels.open({ vendor: name, payments, suite: 'schnorr', expiresInMs })
-        progress(`paying for ${rounded(seconds / tills.length)} s: ${way}`)
-        const [tillBefore, clientBefore] = [cpuSeconds(pid) ?? 0, process.cpuUsage()]
+        progress(`paying for ${rounded(seconds / tills.length)} s after the warm-up: ${way}`)
         const options = { count: undefined, rate: undefined, seconds: seconds / tills.length, ahead, out: undefined }
+        if (warmUp > 0)
+          await payIn(channels, channel, { ...options, count: warmUpPaymentsMax, seconds: warmUp }, signal, () => {})
+        signal.throwIfAborted()
+        const [tillCpu, clientBefore] = [cpuCounter(name, pid), process.cpuUsage()]
         const paid = await payIn(channels, channel, options, signal, () => {})
         const { user, system } = process.cpuUsage(clientBefore)
-        const vendorMs = (((cpuSeconds(pid) ?? 0) - tillBefore) * 1_000) / paid.served
+        const vendorMs = (tillCpu() * 1_000) / paid.served
         await channels.close()
         signal.throwIfAborted()
         if (paid.ended !== null) throw new MupibError('refused', `the payments ended early: ${paid.ended}`)

@@ -1,6 +1,7 @@
-// CometBFT's example application under the same load, to hold this ledger against. It checks nothing and keeps everything in
-// memory, so it shows what consensus and networking cost by themselves.
+// CometBFT's example application under the same load, to hold this ledger against. The application checks nothing and keeps
+// its state in memory, so it shows what consensus, networking and storing blocks cost by themselves.
 import { execFile, spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
 import * as http from 'node:http'
@@ -8,16 +9,16 @@ import * as path from 'node:path'
 import { promisify } from 'node:util'
 import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'
-import { cpuSeconds } from '../network/process-table.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { pause } from '../shared/waiting.ts'
+import { measure } from './bench-network.ts'
 import { tokensPerBlock } from './block-load.ts'
 import type { Throughput, ThroughputOptions } from './throughput.ts'
 
 /** Bytes of a token block of this size in mupib; a transaction here has as many. */
 const transactionBytes = 9_371
 
-/** Settings that favour it: no pauses, no second check, no index, quick gossip. By key, in any section of its file. */
+/** Settings that favour it: no pauses, no second check, no index, no stored results, quick gossip. By key, in any section of its file. */
 const settings: Readonly<Record<string, string>> = {
   proxy_app: '"kvstore"',
   timeout_commit: '"0s"',
@@ -31,6 +32,7 @@ const settings: Readonly<Record<string, string>> = {
   size: '50000',
   cache_size: '100000',
   indexer: '"null"',
+  discard_abci_responses: 'true',
   log_level: '"error"',
 }
 
@@ -50,6 +52,10 @@ function configure(file: string, host: string): void {
 
 interface Status {
   readonly sync_info: { readonly latest_block_height: string }
+}
+
+interface Blockchain {
+  readonly block_metas: readonly { readonly num_txs: string }[]
 }
 
 interface PeerBlock {
@@ -76,6 +82,12 @@ class Rpc {
     })
   }
 
+  /** Returns the first node's height; undefined if it does not answer. */
+  async height(): Promise<number | undefined> {
+    const status = await this.call<Status>(hostOf(0), 'status', {})
+    return status && Number(status.sync_info.latest_block_height)
+  }
+
   close(): void {
     this.#agent.destroy()
   }
@@ -83,10 +95,11 @@ class Rpc {
 
 /** Keeps transactions in flight, and notes how long each took to be in a block. */
 class PeerLoad {
-  readonly latenciesMs: number[] = []
   readonly #rpc: Rpc
   readonly #nodes: number
   readonly #sent = new Map<string, number>()
+  /** When each block was seen, by its height. */
+  readonly #seenAt = new Map<string, number>()
   #count = 0
 
   constructor(rpc: Rpc, nodes: number) {
@@ -96,7 +109,9 @@ class PeerLoad {
 
   async #submit(signal: AbortSignal): Promise<void> {
     const key = `key${this.#count++}`
-    const tx = Buffer.from(`${key}=`.padEnd(transactionBytes, 'v')).toString('base64')
+    // its store would compress a pattern to nothing, unlike signatures
+    const value = randomBytes(Math.ceil((transactionBytes * 3) / 4)).toString('base64url')
+    const tx = Buffer.from(`${key}=${value}`.slice(0, transactionBytes)).toString('base64')
     this.#sent.set(key, performance.now())
     const host = hostOf(this.#count % this.#nodes)
     for (;;) {
@@ -107,28 +122,41 @@ class PeerLoad {
     }
   }
 
-  /** Runs until the signal aborts. A block can only be asked for, so that each is asked for until it is there. */
+  /** Runs until the signal aborts. It asks only how many transactions each block has: sending them would burden the node. */
   async run(inFlight: number, signal: AbortSignal): Promise<void> {
-    const status = await this.#rpc.call<Status>(hostOf(0), 'status', {})
-    let height = Number(status?.sync_info.latest_block_height ?? 0) + 1
+    let next = ((await this.#rpc.height()) ?? 0) + 1
     const submitting = Array.from({ length: inFlight }, () => this.#submit(signal))
     while (!signal.aborted) {
-      const found = await this.#rpc.call<PeerBlock>(hostOf(0), 'block', { height: String(height) })
-      if (!found?.block) {
+      const height = String(next)
+      const found = await this.#rpc.call<Blockchain>(hostOf(0), 'blockchain', { minHeight: height, maxHeight: height })
+      const count = found?.block_metas[0]?.num_txs
+      if (count === undefined) {
         await pause(2)
         continue
       }
-      height += 1
+      next += 1
+      this.#seenAt.set(height, performance.now())
+      for (let left = Number(count); left > 0; left--) submitting.push(this.#submit(signal))
+    }
+    await Promise.all(submitting)
+  }
+
+  /** Reads the blocks that were seen between two times of performance.now(). Returns each transaction's milliseconds. */
+  async latencies(from: number, to: number): Promise<number[]> {
+    const latenciesMs: number[] = []
+    for (const [height, seenAt] of this.#seenAt) {
+      if (seenAt < from || seenAt > to) continue
+      const found = await this.#rpc.call<PeerBlock>(hostOf(0), 'block', { height })
+      if (!found?.block) throw new MupibError('refused', `CometBFT does not give its block ${height}`)
       for (const tx of found.block.data.txs ?? []) {
         const [key] = Buffer.from(tx.slice(0, 40), 'base64').toString().split('=')
         const sentAt = this.#sent.get(key!)
-        if (sentAt === undefined) continue
-        this.#sent.delete(key!)
-        this.latenciesMs.push(performance.now() - sentAt)
-        submitting.push(this.#submit(signal))
+        // one that is in two blocks counts once
+        if (this.#sent.delete(key!)) latenciesMs.push(seenAt - sentAt!)
       }
     }
-    await Promise.all(submitting)
+    if (latenciesMs.length === 0) throw new MupibError('timeout', 'CometBFT has decided nothing')
+    return latenciesMs
   }
 }
 
@@ -155,15 +183,19 @@ export async function measureCometbft(
     const made = ['--v', String(validators), '--o', home, '--starting-ip-address', hostOf(0)]
     await runCometbft('testnet', '--populate-persistent-peers', ...made)
     progress(`CometBFT: submitting for ${seconds} s, ${blocksInFlight} transactions in flight`)
+    const rpc = new Rpc()
+    if ((await rpc.height()) !== undefined)
+      throw new MupibError('port_taken', `another CometBFT answers at ${hostOf(0)}:${rpcPort}`, {
+        hint: 'end it; a benchmark that is killed leaves its nodes running',
+      })
     const nodes = Array.from({ length: validators }, (_, node) => {
       const own = path.join(home, `node${node}`)
       configure(path.join(own, 'config', 'config.toml'), hostOf(node))
       return spawn('cometbft', ['node', '--home', own], { stdio: 'ignore' })
     })
-    const rpc = new Rpc()
     const stop = new AbortController()
     try {
-      while (Number((await rpc.call<Status>(hostOf(0), 'status', {}))?.sync_info.latest_block_height ?? 0) < 2) {
+      while (((await rpc.height()) ?? 0) < 2) {
         if (nodes.some(({ exitCode, signalCode }) => exitCode !== null || signalCode !== null))
           throw new MupibError('refused', 'a node of CometBFT has ended before its first blocks', {
             hint: `each needs ports 26656 and ${rpcPort} of its own address, from ${hostOf(0)} on`,
@@ -174,17 +206,15 @@ export async function measureCometbft(
       const load = new PeerLoad(rpc, validators)
       const running = load.run(blocksInFlight, stop.signal)
       await pause(warmUp * 1_000, signal)
-      load.latenciesMs.length = 0
-      const usedBy = (): number[] => nodes.map(({ pid }) => cpuSeconds(pid!) ?? 0)
-      const [before, start] = [usedBy(), performance.now()]
+      const start = performance.now()
+      const end = measure(nodes.map(({ pid }, node) => [`node${node}`, { run: { pid: pid! } }]))
       await pause(seconds * 1_000, signal)
-      const latenciesMs = [...load.latenciesMs]
-      const used = usedBy().map((now, node) => [`node${node}`, now - before[node]!] as const)
-      const passed = (performance.now() - start) / 1_000
+      signal.throwIfAborted()
+      const measured = end()
       stop.abort()
       await running
-      signal.throwIfAborted()
-      return { tokens: latenciesMs.length * tokensPerBlock, seconds: passed, latenciesMs, cpu: new Map(used) }
+      const latenciesMs = await load.latencies(start, start + measured.seconds * 1_000)
+      return { ...measured, tokens: latenciesMs.length * tokensPerBlock, latenciesMs }
     } finally {
       stop.abort()
       rpc.close()

@@ -21,6 +21,9 @@ interface GivenOptions extends BenchOptions {
 const secondsOption = (): Option =>
   new Option('--seconds <n>', 'how long each one measures').argParser(wholeNumber(1, 3_600)).default(30)
 
+const warmUpOption = (): Option =>
+  new Option('--warm-up <n>', 'seconds of load before it counts').argParser(wholeNumber(0, 600)).default(15)
+
 const outOption = (): Option =>
   new Option(
     '--out <dir>',
@@ -34,9 +37,14 @@ export function addBenchCommand(program: Command): void {
     .description(`the benchmarks: ${benchNames.join(', ')} (default: all but ${onRequest.join(', ')})`)
   bench
     .addOption(secondsOption())
-    .option('--validators <n>', 'validators of the network; sync and degraded need 4 or more', wholeNumber(1, 128), 4)
+    .option(
+      '--validators <n>',
+      'validators of the network; sync, sync-live and degraded need 4 or more',
+      wholeNumber(1, 128),
+      4,
+    )
     .option('--auditors <n>', 'of purchases: auditors among which the users are divided', wholeNumber(1, 16), 1)
-    .option('--warm-up <n>', 'seconds of load before it counts', wholeNumber(0, 600), 15)
+    .addOption(warmUpOption())
     .addOption(outOption())
     .addOption(new Option('--peer <name>', 'measure throughput in turns with another ledger').choices(['cometbft']))
     .examples(
@@ -58,10 +66,11 @@ export function addChannelBenchCommand(channel: Command): void {
     .command('bench')
     .description('payments per second of one channel')
     .addOption(secondsOption())
+    .addOption(warmUpOption())
     .addOption(outOption())
     .examples('mupib channel bench --seconds 10')
-    .does((output, options: Pick<GivenOptions, 'seconds' | 'out'>) =>
-      runAndReport('channel', { validators: 1, warmUp: 0, ...options }, output),
+    .does((output, options: Pick<GivenOptions, 'seconds' | 'warmUp' | 'out'>) =>
+      runAndReport('channel', { validators: 1, ...options }, output),
     )
 }
 

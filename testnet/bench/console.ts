@@ -4,8 +4,9 @@ import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { createInterface } from 'node:readline'
 import { rounded } from '../../cli/shared/statistics.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'
-import { cpuSeconds, programFile } from '../network/process-table.ts'
+import { cpuCounter, programFile } from '../network/process-table.ts'
 import { sum } from '../shared/lists.ts'
 import { pause } from '../shared/waiting.ts'
 import { onBenchNetwork } from './bench-network.ts'
@@ -34,7 +35,8 @@ async function watchNetwork(dir: string, signal: AbortSignal): Promise<OpenConso
     signal,
   })
   const ended = once(child, 'close')
-  const [line] = (await once(createInterface({ input: child.stdout }), 'line')) as [string]
+  const [line]: unknown[] = await Promise.race([once(createInterface({ input: child.stdout }), 'line'), ended])
+  if (typeof line !== 'string') throw new MupibError('stopped', 'the console has ended before it gave its address')
   const { origin, hash } = new URL((JSON.parse(line) as { console: string }).console)
   const closing = new AbortController()
   const asking = (async () => {
@@ -47,12 +49,13 @@ async function watchNetwork(dir: string, signal: AbortSignal): Promise<OpenConso
       await pause(askEveryMs)
     }
   })()
+  // `close` throws a failure
+  asking.catch(() => {})
   return {
     pid: child.pid!,
     async close() {
       closing.abort()
-      await asking
-      child.kill()
+      await asking.finally(() => child.kill())
       await ended
     },
   }
@@ -71,22 +74,24 @@ export async function benchConsole(
     const seconds = turns.length * (turnSeconds + settleSeconds)
     const blocksPerUser = Math.ceil((seconds * blocksPerSecondMax) / users)
     const blocks = await bench.prepare(users, blocksPerUser, tokensPerBlock, progress)
-    const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
+    const load = new BlockLoad(bench.auditor, blocks.values(), {
+      inFlight: blocksInFlight,
+      preparedPerSecond: blocksPerSecondMax,
+    })
     const sums = new Map(turns.map(isWatched => [isWatched, { seconds: 0, tokens: 0, cpu: 0, ofConsole: 0 }]))
     for (const isWatched of turns) {
       progress(`submitting for ${turnSeconds} s ${isWatched ? 'with' : 'without'} the console`)
       const open = isWatched ? await watchNetwork(bench.network.files.dir, signal) : undefined
       try {
         await load.pass(settleSeconds, signal)
-        const consoleCpu = (): number => (open && cpuSeconds(open.pid)) ?? 0
-        const [decided, before, end] = [load.decided, consoleCpu(), bench.measure()]
-        await load.pass(turnSeconds, signal)
+        const [consoleCpu, end] = [open && cpuCounter('the console', open.pid), bench.measure()]
+        const decided = (await load.latencies(turnSeconds, signal)).length
         const { seconds: passed, cpu } = end()
         const total = sums.get(isWatched)!
         total.seconds += passed
-        total.tokens += (load.decided - decided) * tokensPerBlock
+        total.tokens += decided * tokensPerBlock
         total.cpu += sum(cpu.values())
-        total.ofConsole += consoleCpu() - before
+        total.ofConsole += consoleCpu?.() ?? 0
       } finally {
         await open?.close()
       }

@@ -6,6 +6,7 @@ import { partsOf } from '../../cli/shared/parts.ts'
 import { percentile, rounded } from '../../cli/shared/statistics.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Progress } from '../network/network.ts'
+import { peakMemoryBytes } from '../network/process-table.ts'
 import { type BenchNetwork, networkCpu, openBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { readMetrics } from './metrics.ts'
@@ -58,12 +59,14 @@ async function takeTurns(
 async function sizeRows({ tokens, bench }: Ledger): Promise<BenchRow[]> {
   const processes = bench.network.files.validators.map(({ name }) => bench.network.processes.get(name)!)
   const metrics = await Promise.all(processes.map(({ run }) => readMetrics(run.http)))
-  const row = (what: string, metric: string): BenchRow => ({
+  const row = (what: string, bytes: readonly number[]): BenchRow => ({
     operation: `${what} of a validator, ${tokens} tokens published`,
-    value: rounded(Math.max(...metrics.map(of => of.get(metric) ?? 0)) / megabyte),
+    value: rounded(Math.max(...bytes) / megabyte),
     unit: 'MB',
   })
-  return [row('store', 'mupib_store_bytes'), row('memory', 'process_resident_memory_bytes')]
+  const stores = metrics.map(of => of.get('mupib_store_bytes')!)
+  const peaks = processes.map(({ run }) => peakMemoryBytes(run.pid))
+  return [row('store', stores), row('peak memory', peaks)]
 }
 
 /** Measures the turns after the warm-up. The validators' CPU time includes what they do between their turns. */

@@ -29,7 +29,10 @@ export async function benchLatency(
     const perUser = Math.ceil((recordsPerSecondMax * (options.warmUp + options.seconds) + steady) / users)
     const blocks = await bench.prepare(users, perUser, tokensPerBlock, progress)
     progress(`submitting one record at a time for ${options.seconds} s`)
-    const load = new BlockLoad(bench.auditor, blocks.slice(0, -steady).values(), { inFlight: 1 })
+    const load = new BlockLoad(bench.auditor, blocks.slice(0, -steady).values(), {
+      inFlight: 1,
+      preparedPerSecond: recordsPerSecondMax,
+    })
     await load.pass(options.warmUp, signal)
     const times = await load.latencies(options.seconds, signal)
     await load.stop(signal)

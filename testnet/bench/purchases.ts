@@ -1,14 +1,15 @@
 // Measures purchases through bank, auditor and vendors: the highest rate, and the latency at a quarter of it.
 import { rounded } from '../../cli/shared/statistics.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { type CustomerPlan, closeAll, openCustomers } from '../load/customers.ts'
 import { type Market, openMarket } from '../load/market.ts'
 import { type Customer, shop } from '../load/shop.ts'
-import type { Outcome } from '../load/shopper.ts'
+import { type Outcome, sinceDueMs } from '../load/shopper.ts'
 import type { Purchase } from '../load/trace/trace.ts'
 import { numbered, onScratchNetwork, type Progress, type RunningNetwork } from '../network/network.ts'
 import { sum } from '../shared/lists.ts'
 import { pause } from '../shared/waiting.ts'
-import { measure } from './bench-network.ts'
+import { type Measured, measure } from './bench-network.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 const users = 32
@@ -38,35 +39,35 @@ const plansOf = ({ tokenValue, files }: Market): CustomerPlan[] =>
     money: BigInt(10_000 * purseOf(user)) * tokenValue,
   }))
 
-/** Runs purchases for some time after a warm-up, at a rate or as fast as they are answered. */
+/** Runs purchases for some time after a warm-up, at a rate or as fast as they are answered. Throws `refused` if one fails. */
 async function buyFor(
   opened: readonly Customer[],
   { network, tokenValue }: { readonly network: RunningNetwork; readonly tokenValue: bigint },
   { seconds, warmUp }: Omit<BenchOptions, 'validators'>,
   rate: number | undefined,
   signal: AbortSignal,
-): Promise<{ readonly delivered: readonly Outcome[]; readonly measured: ReturnType<ReturnType<typeof measure>> }> {
+): Promise<{ readonly delivered: readonly Outcome[]; readonly measured: Measured }> {
   const ending = new AbortController()
-  let delivered: Outcome[] = []
+  const outcomes: Outcome[] = []
   const customers = opened.map(({ shopper }, user) => ({ shopper, purchases: purchases(user, tokenValue) }))
   const start = performance.now()
   const shopping = shop(customers, {
     atOnce: rate === undefined ? 1 : 16,
     ...(rate === undefined ? {} : { dueAt: ({ time }) => start + (time * 1_000) / rate }),
     ending: ending.signal,
-    see: outcome => {
-      if (outcome.result === 'delivered') delivered.push(outcome)
-    },
+    see: outcome => void outcomes.push(outcome),
   })
   await pause(warmUp * 1_000, signal)
-  delivered = []
-  const end = measure(network)
+  const [first, end] = [outcomes.length, measure(network.processes)]
   await pause(seconds * 1_000, signal)
-  const result = { delivered: [...delivered], measured: end() }
   ending.abort()
+  const [last, measured] = [outcomes.length, end()]
   await shopping
   signal.throwIfAborted()
-  return result
+  const failed = outcomes.find(({ result }) => result !== 'delivered')
+  if (failed) throw new MupibError('refused', `a purchase ended as ${failed.result}: ${failed.reason ?? 'no answer'}`)
+  // a rate counts what ended in time, but latencies must include those that a stall has held up
+  return { delivered: outcomes.slice(first, rate === undefined ? last : undefined), measured }
 }
 
 /** Returns purchases per second, the CPU time of each process for one, and the latency at a quarter of that rate. */
@@ -90,7 +91,7 @@ export function benchPurchases(
       const all = sum(measured.cpu.values())
       progress(`buying for ${seconds} s at a quarter of that rate`)
       const calm = await buyFor(customers, at, { seconds, warmUp: 2 }, rate / 4, signal)
-      const times = calm.delivered.map(({ latencyMs }) => latencyMs)
+      const times = calm.delivered.map(sinceDueMs)
       return [
         { operation: 'purchases delivered', value: rounded(rate), unit: 'purchases/s', detail: about },
         { operation: 'CPU for a purchase, all processes', value: cpuMs(all), unit: 'ms', detail: about },
@@ -100,7 +101,7 @@ export function benchPurchases(
           unit: 'ms',
         })),
         ...latencyRows(
-          'purchase, call to delivery',
+          'purchase, due to delivered',
           times,
           `${rounded(rate / 4)} purchases/s, ${times.length} of them`,
         ),

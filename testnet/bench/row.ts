@@ -46,7 +46,7 @@ export const benchCsv = (rows: readonly BenchRow[]): string =>
     })),
   )
 
-/** Median and 99th percentile of times in milliseconds. */
+/** Median and 99th percentile of times in milliseconds; NaN if there are none. */
 export function latencyRows(operation: string, timesMs: readonly number[], detail: string): BenchRow[] {
   return (
     [
@@ -55,7 +55,7 @@ export function latencyRows(operation: string, timesMs: readonly number[], detai
     ] as const
   ).map(([name, share]) => ({
     operation: `${operation}, ${name}`,
-    value: rounded(percentile(timesMs, share) ?? 0, 2),
+    value: rounded(percentile(timesMs, share) ?? Number.NaN, 2),
     unit: 'ms',
     detail,
   }))

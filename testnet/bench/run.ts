@@ -16,12 +16,13 @@ const benches: Readonly<Record<string, Bench>> = {
   scaling: async (...run) => (await import('./scaling.ts')).benchScaling(...run),
   engines: async ({ seconds }, ...run) => (await import('./engines.ts')).benchEngines(seconds, ...run),
   sync: async (...run) => (await import('./sync.ts')).benchSync(...run),
+  'sync-live': async (...run) => (await import('./sync.ts')).benchSyncLive(...run),
   sizes: async (...run) => (await import('./sizes.ts')).benchSizes(...run),
   history: async (...run) => (await import('./history.ts')).benchHistory(...run),
   degraded: async (...run) => (await import('./degraded.ts')).benchDegraded(...run),
   console: async (...run) => (await import('./console.ts')).benchConsole(...run),
   locks: async (_options, ...run) => (await import('./locks.ts')).benchLocks(...run),
-  channel: async ({ seconds }, ...run) => (await import('./channel.ts')).benchChannel(seconds, ...run),
+  channel: async (...run) => (await import('./channel.ts')).benchChannel(...run),
   claims: async (...run) => (await import('./claims.ts')).benchClaims(...run),
   crypto: async ({ seconds }) => (await import('./crypto.ts')).benchCrypto(Math.min(seconds, 5)),
 }
@@ -32,14 +33,14 @@ export const benchNames: readonly string[] = Object.keys(benches)
 export const onRequest: readonly string[] = ['history', 'cometbft', 'engines']
 
 /** These kill a validator, and wait for verdicts of the others. */
-const withOneDead: readonly string[] = ['sync', 'degraded']
+const withOneDead: readonly string[] = ['sync', 'sync-live', 'degraded']
 
 /** The benchmarks on which an option has no effect. */
 const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
   seconds: ['locks'],
   validators: ['scaling', 'engines', 'locks', 'channel', 'crypto'],
   auditors: benchNames.filter(name => name !== 'purchases'),
-  warmUp: ['idle', 'engines', 'sizes', 'console', 'locks', 'channel', 'claims', 'crypto'],
+  warmUp: ['idle', 'engines', 'sync-live', 'sizes', 'console', 'locks', 'claims', 'crypto'],
 }
 
 /** Throws `usage` if an option was given that a benchmark does not read, lest its figure be reported under that option. */

@@ -2,6 +2,7 @@
 import { getJson } from '../../cli/shared/exchange.ts'
 import { nodeEvents } from '../../cli/shared/node-events.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
+import { deadline } from '../../node/deadline.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import type { Progress } from '../network/network.ts'
@@ -12,12 +13,12 @@ import { blocksFor, fullLoad } from './throughput.ts'
 
 const { blocksInFlight } = fullLoad
 
-/** Resolves when the validator at this address has the final block of a height. */
-async function reachHeight(http: string, height: number, signal: AbortSignal): Promise<void> {
+/** Resolves when the validator at this address has the final block of a height, which may move. */
+async function reachHeight(http: string, height: () => number, signal: AbortSignal): Promise<void> {
   const stop = new AbortController()
   try {
     for await (const event of nodeEvents(http, AbortSignal.any([signal, stop.signal])))
-      if (Number(event.height) >= height) return
+      if (Number(event.height) >= height()) return
   } finally {
     stop.abort()
   }
@@ -33,7 +34,7 @@ export async function benchSync(options: BenchOptions, progress: Progress, signa
     const absent = validators.at(-1)!
     await killActor(absent)
     progress(`submitting for ${options.warmUp} + ${options.seconds} s while ${absent.name} is away`)
-    const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
+    const load = new BlockLoad(bench.auditor, blocks.values(), { ...fullLoad, inFlight: blocksInFlight })
     await load.pass(options.warmUp, signal)
     const live = await load.rate(options.seconds, signal)
     await load.stop(signal)
@@ -43,7 +44,7 @@ export async function benchSync(options: BenchOptions, progress: Progress, signa
     progress(`${absent.name} is back and fetches ${tokens} tokens in ${height} blocks`)
     const { run } = await restartActor(absent, undefined, signal)
     const start = performance.now()
-    await reachHeight(run.http, height, signal)
+    await reachHeight(run.http, () => height, signal)
     const seconds = (performance.now() - start) / 1000
     const detail = `${options.validators} validators, ${tokens} tokens in blocks of ${tokensPerBlock}`
     return [
@@ -56,5 +57,40 @@ export async function benchSync(options: BenchOptions, progress: Progress, signa
       },
       { operation: 'catching up, of the live rate', value: rounded(tokens / seconds / live, 2), unit: 'ratio' },
     ]
+  })
+}
+
+/** Rows: how long it takes to draw level with others that go on, at one small block after another. Throws `timeout`. */
+export function benchSyncLive(
+  { seconds, validators }: BenchOptions,
+  progress: Progress,
+  signal: AbortSignal,
+): Promise<BenchRow[]> {
+  return onBenchNetwork(validators, progress, signal, async bench => {
+    const [preparedPerSecond, limitSeconds] = [100, seconds + 10]
+    const blocks = await bench.prepare(preparedPerSecond, seconds + limitSeconds, 5, progress)
+    const absent = bench.network.files.validators.at(-1)!
+    await killActor(absent)
+    progress(`submitting one record at a time for ${seconds} s while ${absent.name} is away`)
+    let height = 0
+    const onDecided = (answer: { readonly height: number }): void => {
+      height = answer.height
+    }
+    const load = new BlockLoad(bench.auditor, blocks.values(), {
+      inFlight: 1,
+      everyMs: 1_000 / preparedPerSecond,
+      onDecided,
+    })
+    await load.pass(seconds, signal)
+    const { run } = await restartActor(absent, undefined, signal)
+    const [missed, start, limit] = [height, performance.now(), deadline(limitSeconds * 1_000, signal)]
+    await reachHeight(run.http, () => height, limit).catch(error => {
+      if (signal.aborted || !limit.aborted) throw error
+      throw new MupibError('timeout', `${absent.name} has not caught up within ${limitSeconds} s`)
+    })
+    const value = rounded((performance.now() - start) / 1_000)
+    const detail = `${missed} blocks behind, ${height - missed} more meanwhile`
+    await load.stop(signal)
+    return [{ operation: 'catching up while the others go on', value, unit: 's', detail }]
   })
 }

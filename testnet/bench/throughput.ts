@@ -11,7 +11,7 @@ export interface ThroughputOptions extends BenchOptions {
   readonly blocksInFlight: number
 }
 
-export const fullLoad = { tokensPerSecondMax: 60_000, blocksInFlight: 256 }
+export const fullLoad = { preparedPerSecond: 600, blocksInFlight: 256 }
 
 /** What a load yielded after the warm-up. */
 export interface Throughput extends Measured {
@@ -24,7 +24,8 @@ export const blocksFor = (
   bench: BenchNetwork,
   { warmUp, seconds }: BenchOptions,
   progress: Progress,
-): Promise<Uint8Array[]> => prepareBlocks(bench, warmUp + seconds, fullLoad.tokensPerSecondMax, progress)
+): Promise<Uint8Array[]> =>
+  prepareBlocks(bench, warmUp + seconds, fullLoad.preparedPerSecond * tokensPerBlock, progress)
 
 /** Loads a network and measures it once it is warm. */
 export async function measureThroughput(
@@ -35,7 +36,7 @@ export async function measureThroughput(
   signal: AbortSignal,
 ): Promise<Throughput> {
   progress(`submitting for ${warmUp} + ${seconds} s, ${blocksInFlight} blocks in flight`)
-  const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
+  const load = new BlockLoad(bench.auditor, blocks.values(), { ...fullLoad, inFlight: blocksInFlight })
   await load.pass(warmUp, signal)
   const end = bench.measure()
   const latenciesMs = await load.latencies(seconds, signal)

@@ -5,6 +5,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defaultDir } from '../../cli/shared/output.ts'
+import { isAlive } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Actor } from './folders.ts'
 
@@ -183,7 +184,7 @@ export async function processesUntil(condition: () => boolean, limitMs: number):
 }
 
 /** CPU time that a process used so far, in seconds; undefined if the system does not tell. */
-export function cpuSeconds(pid: number): number | undefined {
+function cpuSeconds(pid: number): number | undefined {
   try {
     const fields = procFields(pid)
     // utime and stime, fields 14 and 15 of proc(5), in ticks of 1/100 s on every Linux that Node runs on
@@ -191,4 +192,22 @@ export function cpuSeconds(pid: number): number | undefined {
   } catch {
     return undefined
   }
+}
+
+/**
+ * Starts counting the CPU time of a process. The function that it returns gives the seconds since, or NaN if the system
+ * does not tell, and throws `stopped` if the process has ended.
+ */
+export function cpuCounter(name: string, pid: number): () => number {
+  const before = cpuSeconds(pid) ?? Number.NaN
+  return () => {
+    if (!isAlive(pid)) throw new MupibError('stopped', `${name} has ended while it was measured`)
+    return (cpuSeconds(pid) ?? Number.NaN) - before
+  }
+}
+
+/** Returns the most resident memory that a process has had, in bytes; NaN if the system does not tell. */
+export function peakMemoryBytes(pid: number): number {
+  const file = `/proc/${pid}/status`
+  return fs.existsSync(file) ? 1024 * Number(/^VmHWM:\s*(\d+)/m.exec(fs.readFileSync(file, 'utf8'))?.[1]) : Number.NaN
 }
