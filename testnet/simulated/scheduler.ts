@@ -210,8 +210,10 @@ export class Scheduler {
   readonly random: Random
   /** What `perWorld` has made. In a WeakMap, every world would outlive V8's quick collections, and be copied twice. */
   readonly parts = new Map<unknown, unknown>()
+  /** The longest read of a store's scan. Most take far less, but some let a synced write or a request overtake them. */
+  readMsMax = 4
   readonly #seed: number
-  readonly settling: Settling
+  readonly #settling: Settling
   readonly #queue = new EventQueue<Life | undefined>()
   readonly #parties = new Map<string, Party>()
   /** When each processor is free; undefined if computing takes no time. */
@@ -223,7 +225,7 @@ export class Scheduler {
   /** @param processors that all processes share; left out, computing takes no time */
   constructor(seed: number, settling: Settling = 'streams', processors?: number) {
     this.#seed = seed
-    this.settling = settling
+    this.#settling = settling
     this.#processors = processors === undefined ? undefined : new Array<number>(processors).fill(0)
     this.random = this.fork('world')
   }
@@ -327,6 +329,6 @@ export class Scheduler {
       if (!owner?.onError) throw error
       owner.onError(error)
     }
-    return new Promise(settle[this.#events % eventsPerTurn === 0 ? 'streams' : this.settling])
+    return new Promise(settle[this.#events % eventsPerTurn === 0 ? 'streams' : this.#settling])
   }
 }

@@ -37,6 +37,7 @@ class Stage implements World {
   /** network validators=4 timeout=1000 idle=10000 latency=10 byzantine=1:equivocating-proposer */
   constructor(options: Options) {
     const option = (name: string, preset: number): number => Number(options.get(name) ?? preset)
+    this.scheduler.readMsMax = 0
     const count = option('validators', 4)
     this.genesis = genesisOf(count, {
       timeoutMs: option('timeout', 1_000),

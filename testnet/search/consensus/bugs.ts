@@ -149,8 +149,8 @@ export const consensusBugs: readonly ConsensusBug[] = [
     patches: [
       change(
         'consensus/simplex.ts',
-        'if (view <= finalView(core) || !storeCertificate',
-        "if (kind !== 'nullify' && core.rounds.get(view)?.own.nullify && BUG) return\n  if (view <= finalView(core) || !storeCertificate",
+        'if (view <= forgottenView(core) || !storeCertificate',
+        "if (kind !== 'nullify' && core.rounds.get(view)?.own.nullify && BUG) return\n  if (view <= forgottenView(core) || !storeCertificate",
       ),
     ],
   },

@@ -15,9 +15,6 @@ import { resolve } from './path.ts'
 /** Milliseconds that a write takes until it is on the disk, or handed to the system. */
 const writeMs = { synced: 1.5, unsynced: 0.05 }
 
-/** Most reads of a scan take far less, but some let a synced write or a request overtake them. */
-const readMsMax = 4
-
 /** What keeps a disk from being written. */
 export type DiskFault = 'disk_full' | 'store_write_failed'
 
@@ -137,10 +134,8 @@ class OpenDatabase implements LevelDatabase {
   #read(): Promise<void> {
     this.#assertOpen()
     const scheduler = currentScheduler()!
-    // consensus alone, whose scenario files give exact times from a validator's start on
-    if (scheduler.settling === 'promises') return Promise.resolve()
     return new Promise(done =>
-      scheduler.after(readMsMax * (scheduler.random.uint32() / 2 ** 32) ** 4, this.#life, done),
+      scheduler.after(scheduler.readMsMax * (scheduler.random.uint32() / 2 ** 32) ** 4, this.#life, done),
     )
   }
 
