@@ -158,7 +158,7 @@ export const auditorBugs: readonly PlantedBug[] = [
     change(
       'cli/auditor/worker.ts',
       '      this.#options.onFailure(failure)\n',
-      '      this.#options.onFailure(failure)\n      if (BUG) for (const number of left) left.delete(number) && this.open.delete(number)\n',
+      '      this.#options.onFailure(failure)\n      if (BUG) for (const number of left) this.#due.delete(number) && this.open.delete(number)\n',
     ),
   ),
   bugInLoss(
