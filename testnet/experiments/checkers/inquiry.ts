@@ -99,6 +99,12 @@ export function revokedIn({ history }: Pick<Run, 'history'>): string[] {
   return [...revoked]
 }
 
+/** Returns what a run has left open without an excuse. A bank or an auditor that stays revoked is one for most things. */
+export const unexcusedIn = (run: Run): string[] =>
+  [...eventsOf(run, 'unfinished')].flatMap(({ what, isShutdown }) => (isShutdown || !lacksMember(run) ? what : []))
+
+export const lacksMember = (run: Run): boolean => revokedIn(run).some(name => /^(bank|auditor)/.test(name))
+
 /** Returns the records that a thief has signed with a member's key. */
 export const stolenIn = ({ history }: Pick<Run, 'history'>): ReadonlySet<string> =>
   new Set(history.flatMap(event => (event.type === 'stolen' ? [event.record] : [])))

@@ -61,6 +61,8 @@ export class Field {
   readonly #problems = new Map<string, ErrorCode>()
   /** Whose store is no longer what the process left. */
   readonly replaced = new Set<string>()
+  /** Those of them that were not started with `--recover` since. */
+  readonly unrecovered = new Set<string>()
   /** Processes between `pause` and `resume`, which a slow processor must not continue. */
   readonly keptPaused = new Set<string>()
   /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
@@ -274,6 +276,7 @@ export class Field {
   /** Empties the store of a stopped process; the folder, which may be a mounted disk, stays. */
   wipe(name: string): void {
     this.replaced.add(name)
+    this.unrecovered.add(name)
     const store = this.storeOf(name)
     for (const entry of fs.readdirSync(store)) {
       if (entry !== 'lost+found') fs.rmSync(path.join(store, entry), { recursive: true, force: true })

@@ -6,7 +6,7 @@ import { damageCodes } from './damage.ts'
 import type { FaultContext } from './faults/fault.ts'
 
 /** Milliseconds that a validator gets to find out from the others whether it may vote. */
-const votingLimitMs = 15_000
+export const votingLimitMs = 15_000
 
 /**
  * Makes a process run in good order. A validator whose store is damaged, or that says it lacks votes, gets an empty store and the operator's
@@ -55,15 +55,19 @@ export async function finishCertifying(context: FaultContext): Promise<void> {
 
 /** An auditor that was started while its bank was away finds out later that its store is old, and ends. */
 export async function finishStoreChecks(context: FaultContext): Promise<void> {
-  const { field, lost } = context
+  const { field, lost, recorder } = context
   const endsAt = performance.now() + votingLimitMs
   for (const { name } of field.files.auditors) {
     if (!field.replaced.has(name) || lost.has(name) || field.revoked.has(name)) continue
     const status = () => field.get<{ readonly isStoreChecked: boolean }>(name, '/status')
     let told = await status()
     for (; told?.isStoreChecked === false && performance.now() < endsAt; told = await status()) await pause(againMs)
-    if (told) continue
+    // it believes nothing under a revoked key, so it may never find out; its operator knows (docs/operators.md)
+    const isBlind =
+      field.unrecovered.has(name) && recorder.history.some(event => event.type === 'revoked' && event.party === name)
+    if (told && !isBlind) continue
     await field.stop(name)
+    if (told) await recover(context, name)
     await bringBack(context, name)
   }
 }
@@ -75,6 +79,7 @@ async function recover({ field, progress }: FaultContext, name: string): Promise
   field.launchAs(name, { options: ['--recover'] })
   const refusal = await field.start(name)
   field.launchAs(name, undefined)
+  if (!refusal) field.unrecovered.delete(name)
   return refusal?.code
 }
 

@@ -21,6 +21,7 @@ import { changesCertificate, isLossOf } from '../manifest.ts'
 import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
 import { drainChannels, readChannels } from './channel-load.ts'
 import type { RealRun } from './engine.ts'
+import { votingLimitMs } from './healing.ts'
 import { readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
 
 /** Bounds for failure only, in milliseconds. */
@@ -81,6 +82,7 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
   if (!(await atMost(limitMs, checked))) leave('a restored wallet has unchecked tokens')
   if (!(await allCaughtUp(run))) progress('some validators do not catch up')
+  if (isDeciding) for (const name of await notVoting(run)) leave(`${name} does not vote`)
   await watchRest(run)
   recorder.see({ type: 'phase', phase: 'settled' })
   await finalReads(run)
@@ -124,6 +126,13 @@ async function agreedBooks(run: RealRun): Promise<BooksSeen> {
 
 const honestOf = ({ field, adversaries }: RealRun): string[] =>
   field.validators.filter(name => !adversaries.includes(name))
+
+/** Returns the validators that only follow: they reach every height, so no other check would notice. */
+async function notVoting(run: RealRun): Promise<string[]> {
+  const names = honestOf(run).filter(name => !run.lost.has(name))
+  const states = await Promise.all(names.map(name => run.field.untilState(name, ['voting', 'halted'], votingLimitMs)))
+  return names.filter((_, at) => states[at] === undefined)
+}
 
 async function allCaughtUp(run: RealRun): Promise<boolean> {
   const { field, lost } = run

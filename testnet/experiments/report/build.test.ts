@@ -151,6 +151,7 @@ describe('a report', () => {
 
   test('warns of what the run has left unfinished', () => {
     const left = having([...run.history, { at: 1, type: 'unfinished', what: 'the books are not counted' }])
+    expect(buildReport(plausibleManifest, left, command).outcome).toBe('unknown')
     expect(warningsOf(buildReport(plausibleManifest, left, command))).toEqual(['At the end, the books are not counted'])
   })
 

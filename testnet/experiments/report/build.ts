@@ -3,7 +3,7 @@ import { sinceDueMs } from '../../load/shopper.ts'
 import { environment } from '../../shared/environment.ts'
 import { decisionTimes, recoveryOf } from '../checkers/healing.ts'
 import { check } from '../checkers/index.ts'
-import { type EventOf, endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
+import { type EventOf, endOf, eventsOf, phaseAt, unexcusedIn } from '../checkers/inquiry.ts'
 import { sameTrace } from '../checkers/trace.ts'
 import type { EngineRun } from '../engine.ts'
 import type { Finding, Run } from '../history.ts'
@@ -77,6 +77,8 @@ function doubts(
   const isIdle = !decisionTimes(run).some(at => at >= from && at <= to)
   if (isIdle && manifest.expect.stalls !== true)
     reasons.push(`nothing was decided${phaseAt(run, 'faults') === undefined ? '' : ' in the fault phase'}`)
+  // an overloaded machine leaves things open too, but then its money has not been counted
+  if (manifest.expect.broken.length === 0) reasons.push(...unexcusedIn(run))
   // probes keep the ledger busy even if no user can pay
   if (loadOf(run)?.sent === 0) reasons.push('no purchase was sent')
   if (findings.every(({ verdict }) => verdict === 'idle')) reasons.push('no rule was put to the test')

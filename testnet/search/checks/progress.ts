@@ -13,8 +13,10 @@ import {
   honestFinals,
   honestOf,
   Inquiry,
+  lacksMember,
   phaseAt,
   revokedIn,
+  unexcusedIn,
 } from '../../experiments/checkers/inquiry.ts'
 import type { Checker, Run } from '../../experiments/history.ts'
 import { floodClient } from '../../load/flood-records.ts'
@@ -27,9 +29,8 @@ const askedAgainMs = 2 * pauses.capMs
 /** I9: with everybody back, nothing stays open. A bank or an auditor that stays revoked may leave something. */
 const allFinished: Checker = run => {
   const inquiry = new Inquiry('I9', 'what was begun comes to its end')
-  const mayStayOpen = revokedIn(run).some(name => /^(bank|auditor)/.test(name))
-  for (const { what, isShutdown } of eventsOf(run, 'unfinished')) if (isShutdown || !mayStayOpen) inquiry.broken(what)
-  if (mayStayOpen) return inquiry.finding()
+  for (const what of unexcusedIn(run)) inquiry.broken(what)
+  if (lacksMember(run)) return inquiry.finding()
   inquiry.checked = 1
   const honest = new Set([...eventsOf(run, 'user')].flatMap(({ user, isHonest }) => (isHonest ? [user] : [])))
   const harmed = harmedIn(run)
@@ -38,7 +39,7 @@ const allFinished: Checker = run => {
   const healedAt = phaseAt(run, 'healed') ?? 0
   const isRemoved = [...eventsOf(run, 'fault')].some(({ action }) => action === 'remove')
   // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
-  let isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
+  const isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
   const doubted = doubtedIn(run)
   let pledged = 0
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
@@ -48,7 +49,7 @@ const allFinished: Checker = run => {
     if (outcome !== 'unknown' || reason === notInBackup) continue
     // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
     if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue
-    isAllTold = false
+    pledged += tokens
     // nor does a revoked one give receipts
     if (reason === noReceipt && revokedIn(run).includes(vendor)) continue
     // A user of the load gives up some time after the deadline, even if everybody is still away or has just come back. A removed

@@ -1,6 +1,7 @@
 // Rules for what a store keeps across the death of its process.
 import { brief, counted, eventsOf, Inquiry } from '../../experiments/checkers/inquiry.ts'
 import type { Checker, Run } from '../../experiments/history.ts'
+import { damageCodes } from '../../experiments/real/damage.ts'
 import { floodClient } from '../../load/flood-records.ts'
 
 const harmsStores: readonly string[] = ['flipBit', 'tornTail', 'oldSnapshot', 'wipe', 'stealKey']
@@ -33,7 +34,7 @@ const numbersOnce: Checker = run => {
 }
 
 /** Why a process may refuse to start only if its store was damaged or replaced. */
-const storeCodes: readonly (string | undefined)[] = ['store_behind', 'store_corrupt', 'conflict', 'bug']
+const storeCodes: readonly (string | undefined)[] = ['store_behind', 'conflict', 'bug', ...damageCodes]
 
 /** I4: whoever ends or crashes with a store in good order starts again. */
 const startsAgain: Checker = run => {
