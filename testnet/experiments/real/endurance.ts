@@ -10,6 +10,7 @@ import { onScratchNetwork, type Progress } from '../../network/network.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { pause } from '../../shared/waiting.ts'
 import { check } from '../checkers/index.ts'
+import { unexcusedIn } from '../checkers/inquiry.ts'
 import type { EngineOptions, EngineRun } from '../engine.ts'
 import { type Manifest, manifestSchema } from '../manifest.ts'
 import { type FaultPhase, realEngine, runReal } from './engine.ts'
@@ -176,6 +177,7 @@ export const problemsIn = (run: EngineRun): string[] => [
     .filter(({ verdict }) => verdict === 'broken')
     .map(({ invariant, evidence }) => `${invariant}: ${evidence.slice(0, 3).join('; ')}`),
   ...run.history.flatMap(event => (event.type === 'bug' ? [`${event.node}: ${event.text}`] : [])),
+  ...unexcusedIn(run),
   ...(run.lost.length > 0 ? [`lost: ${run.lost.join(', ')}`] : []),
   ...(run.history.some(({ type }) => type === 'money') ? [] : ['the money could not be counted']),
 ]
