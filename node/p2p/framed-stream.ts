@@ -172,10 +172,18 @@ export class FramedStream {
     })
   }
 
+  /**
+   * After a window update, libp2p claims for a microtask that it has room. A peer that times this could pile up writes
+   * below, and whoever waits for `drained` while `bufferedBytes` is high would spin.
+   */
+  #isBlocked(): boolean {
+    return this.#stream.writableNeedsDrain || this.#stream.writeBufferLength > 0
+  }
+
   #flush(): void {
     let next = 0
     try {
-      while (!this.#hasEnded && next < this.#queue.length && !this.#stream.writableNeedsDrain) {
+      while (!this.#hasEnded && next < this.#queue.length && !this.#isBlocked()) {
         const from = next
         let bytes = 0
         do {
