@@ -80,6 +80,23 @@ it('a connection that its peer closes without reading the rest is closed here to
   await until(() => theirs.destroyed, 5_000)
 })
 
+// The socket's own timeout is out of reach of fake timers, as it is for a host that goes on writing.
+it('a peer is cut off if it is silent for long, and only then', async () => {
+  const [victim, peer] = [await startHost(1), await startHost(2)]
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'], shouldAdvanceTime: true })
+  onTestFinished(() => void vi.useRealTimers())
+  await victim.dial(peer.peerId, peer.multiaddrs())
+  const connection = victim.connections(peer.peerId)[0]!
+  for (let round = 0; round < 3; round++) {
+    // a refusal is an answer too
+    await victim.openStream(peer.peerId, '/unknown').catch(() => {})
+    vi.advanceTimersByTime(0.6 * networkLimits.socketSilenceMs)
+    expect(connection.status).toBe('open')
+  }
+  vi.advanceTimersByTime(0.6 * networkLimits.socketSilenceMs)
+  expect(connection.status).toBe('aborted')
+})
+
 describe('a host with few file descriptors', () => {
   beforeEach(() => allowConnections(4))
 

@@ -18,6 +18,25 @@ export function admitSocket(connection: MultiaddrConnection): void {
 }
 
 /**
+ * Cuts a connection unless the returned function is called now and then. A socket's own timeout also starts again with
+ * every write, and a validator never stops writing.
+ */
+function limitSilence(connection: MultiaddrConnection): () => void {
+  let heardAt = performance.now()
+  let timer: NodeJS.Timeout
+  const look = (): void => {
+    const leftMs = heardAt + networkLimits.socketSilenceMs - performance.now()
+    if (leftMs > 0) timer = setTimeout(look, Math.ceil(leftMs)).unref()
+    else connection.abort(new Error('the peer is silent'))
+  }
+  look()
+  connection.addEventListener('close', () => clearTimeout(timer))
+  return () => {
+    heardAt = performance.now()
+  }
+}
+
+/**
  * Limits what a new connection may send. Noise parses a key of any length, and decodes all that follows a handshake
  * before anybody is asked who the peer is: ten strangers took five seconds in that way.
  *
@@ -30,7 +49,9 @@ export function guardSocket(connection: MultiaddrConnection): void {
   const onData = reading.onData.bind(reading)
   let shortBy = 0
   let early = 0
+  const heard = limitSilence(connection)
   reading.onData = chunk => {
+    heard()
     if (!admitted.has(connection)) early += chunk.byteLength
     if (early > networkLimits.handshakeBytes) return connection.abort(new Error('a handshake without an end'))
     shortBy = Math.max(0, shortBy + networkLimits.readBytesLeast - chunk.byteLength)

@@ -126,8 +126,6 @@ function createNode(
         // libp2p's default, made explicit because a vote that waits for Nagle's algorithm costs 40 ms
         dialOpts: { noDelay: true },
         listenOpts: { noDelay: true },
-        inboundSocketInactivityTimeout: networkLimits.socketSilenceMs,
-        outboundSocketInactivityTimeout: networkLimits.socketSilenceMs,
       }),
     ],
     // another network's prologue fails the handshake, even between keys known to both
@@ -169,8 +167,7 @@ function createNode(
       // redial.ts does this without giving up
       reconnectRetries: 0,
     },
-    // it would open a stream to every peer every ten seconds; yamux pings and the socket's timeout find dead peers as
-    // well
+    // it would open a stream to every peer every ten seconds; yamux pings and `guardSocket` find dead peers as well
     connectionMonitor: { enabled: false },
     connectionGater: {
       denyDialPeer: isRefused,
@@ -335,6 +332,10 @@ export async function createHost(options: HostOptions): Promise<Host> {
   const node = await createNode(options, privateKey, isRefused, hasRoom, connectionsMost)
   node.addEventListener('connection:open', event => connections.opened(event.detail))
   node.addEventListener('connection:close', event => connections.closed(event.detail))
+  // libp2p would keep 6 KB for every client that it has ever seen
+  node.addEventListener('peer:disconnect', ({ detail: peerId }) => {
+    if (options.isAdmitted(peerId.toString()) !== 'validator') node.peerStore.delete(peerId).catch(() => {})
+  })
 
   const host: Host = {
     peerId: node.peerId.toString(),

@@ -1,7 +1,7 @@
 import type { Stream } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { admit, createTestHost, numbered, numberOf, peerIdOf, stopAfter, type TestHost } from '../testing/p2p.ts'
-import { until } from '../testing/waiting.ts'
+import { eventually, until } from '../testing/waiting.ts'
 import type { PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { createSessionServer, openSession, type Session, type SessionHandlers, type SessionServer } from './sessions.ts'
@@ -59,6 +59,34 @@ describe('client sessions', () => {
       expect(answers).toEqual(Array.from({ length: 1_000 }, (_, index) => index))
       expect(new Set(seen.splice(0))).toEqual(new Set([role]))
     }
+  })
+
+  it('leave nothing of a client behind in libp2p', async () => {
+    const server = await createServer(() => ({ onFrame() {} }))
+    const client = await createClient(2)
+    const { session } = open(client, server)
+    const isKept = () => server.host.libp2p.peerStore.has(client.host.libp2p.peerId)
+    await eventually(async () => expect(await isKept()).toBe(true))
+    await session.close()
+    await client.host.stop()
+    await eventually(async () => expect(await isKept()).toBe(false))
+  })
+
+  // A client waits for `drained` while too much is buffered, so it would spin if that could pile up below.
+  it('hand one write at a time to a stream, whenever the peer widens its window', async () => {
+    const server = await createServer(() => ({ onFrame() {} }))
+    const client = await createClient(2)
+    const { session } = open(client, server)
+    await until(() => session.isUp)
+    const stream = client.host.connections(server.host.peerId)[0]!.streams[0]!
+    Object.assign(stream, { sendWindowCapacity: 0 })
+    for (let round = 0; round < 5; round++) {
+      session.send(numbered(round, 1_000))
+      stream.safeDispatchEvent('drain')
+      await new Promise(setImmediate)
+    }
+    expect(session.bufferedBytes).toBeGreaterThan(5_000)
+    expect(stream.writeBufferLength).toBeLessThan(2_000)
   })
 
   it('that flood are read no faster than they are handled', async () => {
