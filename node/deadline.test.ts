@@ -1,6 +1,6 @@
-import { once } from 'node:events'
+import { getEventListeners, once } from 'node:events'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { deadline } from './deadline.ts'
+import { deadline, following } from './deadline.ts'
 import { collectGarbage } from './testing/garbage.ts'
 
 it('fires although nothing else refers to it', async () => {
@@ -31,4 +31,13 @@ it('may be further away than one timer can wait', () => {
   expect(signal.aborted).toBe(false)
   vi.advanceTimersByTime(1)
   expect(signal.aborted).toBe(true)
+})
+
+it('a controller follows a signal, and leaves nothing there', () => {
+  const ending = new AbortController()
+  following(ending.signal).abort()
+  expect(getEventListeners(ending.signal, 'abort')).toEqual([])
+  const early = following(ending.signal)
+  ending.abort('enough')
+  expect([early.signal.reason, following(ending.signal).signal.reason]).toEqual(['enough', 'enough'])
 })

@@ -1,5 +1,6 @@
 // Deadlines as abort signals. Do not use `AbortSignal.timeout` for them: if only `AbortSignal.any` refers to such a
 // signal, Node 20 may collect it as garbage, and it never fires.
+import { setMaxListeners } from 'node:events'
 
 /** A timer that is set for longer, some 25 days, fires at once. */
 const timerMsMax = 2 ** 31 - 1
@@ -17,4 +18,18 @@ export function deadline(ms: number, ...others: readonly AbortSignal[]): AbortSi
   }
   wait(ms)
   return others.length === 0 ? over.signal : AbortSignal.any([...others, over.signal])
+}
+
+/**
+ * Returns a controller that also aborts with a signal. Once aborted it leaves nothing behind there, whereas Node 20 keeps
+ * an entry for every `AbortSignal.any`.
+ */
+export function following(signal: AbortSignal): AbortController {
+  const controller = new AbortController()
+  const abort = (): void => controller.abort(signal.reason)
+  setMaxListeners(0, signal)
+  signal.addEventListener('abort', abort)
+  controller.signal.addEventListener('abort', () => signal.removeEventListener('abort', abort))
+  if (signal.aborted) abort()
+  return controller
 }

@@ -1,4 +1,5 @@
 // Asks one question of several who can all answer it, so that a silent one does not use up the available time.
+import { following } from '../../node/deadline.ts'
 
 /**
  * Asks the next one as soon as one fails, or if the last one asked has been silent for `patienceMs`. Those that
@@ -10,8 +11,8 @@ export async function firstAnswer<T>(
   patienceMs: number,
   ending: AbortSignal,
 ): Promise<T> {
-  const answered = new AbortController()
-  const signal = AbortSignal.any([ending, answered.signal])
+  const answered = following(ending)
+  const { signal } = answered
   const failures = new Map<number, unknown>()
   const retries = new Map<number, NodeJS.Timeout>()
   let asked = 0

@@ -2,6 +2,7 @@
 // properly.
 import { closeSync, fstatSync, writeFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
+import { following } from '../../node/deadline.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { errorText, isOutcomeUnknown, toMupibError } from './errors.ts'
 import type { Output } from './output.ts'
@@ -110,8 +111,8 @@ export function aborted(signal: AbortSignal): Promise<void> {
  * ignored.
  */
 export async function unlessAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
-  const stop = new AbortController()
-  const abort = aborted(AbortSignal.any([signal, stop.signal])).then((): never => {
+  const stop = following(signal)
+  const abort = aborted(stop.signal).then((): never => {
     throw signal.reason
   })
   try {
