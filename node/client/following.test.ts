@@ -64,3 +64,14 @@ it.for(['answers with an error', 'goes away'])('follows another validator in pla
   else following.receive(links[0]!, { id: 1, type: 'error', code: 'stopped', message: 'no', hint: undefined })
   expect(links[3]!.send).toHaveBeenCalledOnce()
 })
+
+it('asks a validator that has refused again only at the next tick', () => {
+  const links = [0, 1].map(index => ({ index, send: vi.fn() })) as unknown as ValidatorLink[]
+  const following = new Following(1, 1, ['publication'], contextWith(links))
+  for (const ticks of [1, 2]) {
+    following.tick(ticks)
+    for (const link of links)
+      following.receive(link, { id: 1, type: 'error', code: 'stopped', message: 'no', hint: undefined })
+    for (const link of links) expect(link.send).toHaveBeenCalledTimes(ticks)
+  }
+})

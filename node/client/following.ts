@@ -34,6 +34,8 @@ export class Following implements Request {
   /** Height of each validator's last answer that counted. None is stopped within a block. */
   readonly #sending = new Map<ValidatorLink, number>()
   readonly #stopped = new Set<ValidatorLink>()
+  /** Those that have failed since the last tick. Two could otherwise have each other asked without a pause. */
+  readonly #failed = new Set<ValidatorLink>()
   #isForAll = false
   /** The highest report at a recent moment. */
   #ahead = { height: 0, at: 0 }
@@ -108,7 +110,8 @@ export class Following implements Request {
   #replace(link: ValidatorLink): void {
     this.#reportedUpTo.delete(link)
     this.#stopped.delete(link)
-    for (const other of this.#context.links()) if (other !== link) this.begin(other)
+    this.#failed.add(link)
+    for (const other of this.#context.links()) if (!this.#failed.has(other)) this.begin(other)
   }
 
   down(link: ValidatorLink): void {
@@ -116,6 +119,7 @@ export class Following implements Request {
   }
 
   tick(now: number): void {
+    this.#failed.clear()
     // Of 2f+1, f may lie and f may be behind.
     if (this.#ahead.height < this.#next) this.#ahead = { height: Math.max(0, ...this.#reportedUpTo.values()), at: now }
     else if (now - this.#ahead.at >= clientSettings.silenceMs) this.#isForAll = true
