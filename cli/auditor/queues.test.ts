@@ -64,6 +64,19 @@ function skipTime(ms: number): void {
   vi.spyOn(Date, 'now').mockImplementation(() => now() + ms)
 }
 
+// Or a user who pays all the time would get a block for every verdict, and the flush would never end.
+it('a flush neither sends nor waits for what comes after it', async () => {
+  world.onClose(() => first.close())
+  await world.buy(first, user, user.tokens.slice(0, 1))
+  world.net.ledger.isHolding = true
+  const flushed = first.queues.flush()
+  await until(() => world.net.ledger.waitingRecords === 1)
+  await world.buy(first, user, user.tokens.slice(1, 2))
+  world.net.ledger.release()
+  await flushed
+  expect(first.queues.state(user.key)).toMatchObject({ last: { number: 1 }, block: undefined, queuedTokens: 1 })
+})
+
 it('a block is submitted only once it is on disk', async () => {
   await first.close()
   const connect = vi.spyOn(connecting, 'connectMember')
@@ -175,13 +188,13 @@ it('a user gets no credit under any key, and a flush waits, until W after a verd
   // as if an earlier verdict of another auditor were still missing
   const lagging = vi.spyOn(book, 'trustState').mockReturnValue(before)
   await lastAnswer(first, (await world.buy(first, user, user.tokens.slice(0, 6))).digest)
-  const flushed = queues.flush(user.key).then(() => queues.state(user.key)!.last.number)
+  const flushed = queues.flush(user.key).then(() => queues.state(user.key)!.awaitsTrust)
   queues.noteTrust(user.key)
   expect(await hasCreditWithNewKey(first, successor)).toBe(false)
   expect((await world.buy(first, user, user.tokens.slice(6, 7))).said).toBe('pending')
   lagging.mockRestore()
   queues.noteTrust(user.key)
-  expect(await flushed).toBe(2)
+  expect(await flushed).toBe(false)
 })
 
 it('a user who has used up the share of the ledger cannot keep a lost sale out of the queue', async () => {
@@ -427,6 +440,7 @@ it('a lost block is booked once if the copy closes the very same', async () => {
   void first.queues.flush()
   await until(() => ledger.waitingRecords === 1)
   await world.buy(first, user, user.tokens.slice(1, 2))
+  void first.queues.flush()
   const copy = store.snapshot()
   ledger.release()
   ledger.isHolding = true

@@ -25,7 +25,7 @@ import { type Effect, type OpenPayment, type PaymentFacts, step, type UserEvent 
 import type { Settling } from './settling.ts'
 import type { LostBlock, TakenPayment } from './store.ts'
 import type { TrustBook } from './trust-book.ts'
-import { newQueue, type QueueState, recordOf, restoreUser, type User } from './user-queue.ts'
+import { endFlushes, newQueue, openIn, type QueueState, recordOf, restoreUser, type User } from './user-queue.ts'
 
 /** Users whose sequence is compared with the ledger at once. */
 const checkedAtOnce = 256
@@ -103,7 +103,7 @@ export class Queues {
     const trustState = this.#parts.book.trustState(name)
     const state = newQueue(this.#context.home, { number: 0, digest: zeroDigest }, trustState)
     const { terms } = trustState
-    const user: User = { name, terms, state, lastSequence: 0, record: undefined, idle: [] }
+    const user: User = { name, terms, state, lastSequence: 0, record: undefined, flushes: [] }
     this.#users.set(name, user)
     return user
   }
@@ -140,12 +140,12 @@ export class Queues {
     const open = await store.openPayments(name)
     const user = restoreUser(this.#context, name, this.#parts.book.trustState(name), open)
     this.#parts.banks.replace(before?.state.worth ?? noWorth, user.state.worth)
-    user.idle = before?.idle ?? []
+    user.flushes = before?.flushes ?? []
     this.#users.set(name, user)
     this.#overtaken.delete(name)
     this.#context.log({ kind: 'recovered', user: name, blocks: lost.length })
     this.noteTrust(name)
-    if (before?.state.isFlushing || user.idle.length > 0) this.#step(user, { type: 'flush', now: Date.now() })
+    if (before?.state.flushBefore || user.flushes.length > 0) this.#step(user, { type: 'flush', now: Date.now() })
     this.#planFlush(user)
   }
 
@@ -237,7 +237,7 @@ export class Queues {
   /** Stores all decisions in one write, and sends them only after that. */
   #perform(user: User, first: readonly Change[], effects: readonly Effect<TakenPayment>[]): void {
     const changes = [...first, ...effects.map(effect => this.#changeOf(user, effect))]
-    const done = (): void => this.#wakeIdle(user)
+    const done = (): void => endFlushes(user)
     if (changes.some(({ operations }) => operations.length > 0))
       void this.#context.write([...changes, { operations: [], done }])
     // earlier decisions may still be on their way to the disk
@@ -250,8 +250,8 @@ export class Queues {
    * Returns whether the queue holds tokens of a bank near its limit. Verifying and redeeming them makes room for
    * other payments.
    */
-  #isStrained({ state: { queue, isFlushing, refusal, worth } }: User): boolean {
-    if (queue.length === 0 || isFlushing || refusal !== undefined) return false
+  #isStrained({ state: { queue, flushBefore, refusal, worth } }: User): boolean {
+    if (queue.length === 0 || flushBefore > 0 || refusal !== undefined) return false
     return [...worth.keys()].some(bank => this.#parts.banks.isStrained(bank))
   }
 
@@ -294,12 +294,6 @@ export class Queues {
     if (uncheckedUpTo === 0 || answer.answer !== 'declined' || answer.block !== undefined) return answer
     const held = store.payments.presented(digest)
     return held && held.payment.time <= uncheckedUpTo ? { ...answer, reason: storeLost } : answer
-  }
-
-  #wakeIdle(user: User): void {
-    const { block, awaitsTrust, queue, held, refusal } = user.state
-    if (block || awaitsTrust || (refusal === undefined && queue.length + held.length > 0)) return
-    for (const wake of user.idle.splice(0)) wake()
   }
 
   async #submit(user: User, record: SignedRecord<TokenBlock>): Promise<void> {
@@ -387,7 +381,7 @@ export class Queues {
   }
 
   /**
-   * Sends what is queued, for one user or all, and resolves once nothing is open any more. Returns how many users had
+   * Sends what is queued, for one user or all, and resolves once that is decided and stored. Returns how many users had
    * something.
    */
   async flush(name?: string): Promise<number> {
@@ -397,18 +391,22 @@ export class Queues {
       .filter(
         ({ state }) => state.block || state.awaitsTrust || state.refusal || state.queue.length + state.held.length > 0,
       )
-    const idle = busy.map(user => new Promise<void>(resolve => user.idle.push(resolve)))
+    const decided = busy.map(
+      ({ flushes, state }) => new Promise<void>(end => flushes.push({ payments: new Set(openIn(state)), end })),
+    )
     // the others are flushed once their lost block is taken up
     for (const user of busy) if (this.#users.has(user.name)) this.#step(user, { type: 'flush', now: Date.now() })
-    await Promise.all(idle)
+    await Promise.all(decided)
+    // the write of a later payment may have ended the wait before that of the verdict
+    await this.#context.written()
     return busy.length
   }
 
   /** Plans to send a queue before its tokens can expire. */
   #planFlush({ name, state }: User): void {
-    // A flush in progress will send them. A refused block would be refused again under this certificate, and a start
-    // with another one plans anew.
-    const waits = !state.isFlushing && state.refusal === undefined
+    // A flush in progress sends them, or plans anew at its end. A refused block would be refused again under this
+    // certificate, and a start with another one plans anew too.
+    const waits = state.flushBefore === 0 && state.refusal === undefined
     this.#noteWaiting(name, waits ? state.queuedTokens : 0)
     if (waits) for (const { facts } of state.queue) if (sendBy(facts) < this.#flushAt) this.#wakeAt(sendBy(facts))
   }

@@ -362,15 +362,15 @@ describe('a flush', () => {
 
   it('Q6: waits for what is awaited, and goes through to the end', () => {
     const { state } = run(start(), present('a', 10), present('b', 2), flush)
-    expect(state.isFlushing).toBe(true)
+    expect(state.flushBefore).toBeGreaterThan(0)
     const after = run(state, decide, trust())
     expect(names(after.state.block!.payments)).toEqual(['b'])
     const last = run(after.state, decide, trust())
-    expect(last.state).toMatchObject({ isFlushing: false, block: undefined, queue: [], held: [] })
+    expect(last.state).toMatchObject({ flushBefore: 0, block: undefined, queue: [], held: [] })
   })
 
   it('Q6: is nothing if nothing is open', () => {
-    expect(run(start(), flush)).toMatchObject({ effects: [], state: { isFlushing: false } })
+    expect(run(start(), flush)).toMatchObject({ effects: [], state: { flushBefore: 0 } })
   })
 })
 
@@ -602,7 +602,7 @@ describe('in any history', () => {
           if (state.block) state = step(state, decide(state, [], 1_000)).state
           state = step(state, trust(state.blockSize, 1_000)).state
         }
-        expect(state).toMatchObject({ queue: [], held: [], isFlushing: false })
+        expect(state).toMatchObject({ queue: [], held: [], flushBefore: 0 })
       }),
     )
   })

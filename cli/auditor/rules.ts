@@ -10,7 +10,7 @@
 //    decides it. Until W after the block is known, hold every payment.
 // Q5 Upon that W: check the held payments again, in order, and decline or place each as in Q1 to Q3.
 // Q6 Upon a flush: close a block with nothing pending. If a block is in flight or payments are held, do so once that
-//    is over.
+//    is over. Later payments do not prolong a flush.
 // Q7 Upon a refusal of the block: free its number, decline the pending payment, put the delivered ones back at the
 //    front of the queue, and take nothing until the next flush.
 // Q8 W = 0: the user is blocked. Decline what is held, flush what is queued, take nothing more.
@@ -108,8 +108,8 @@ export interface UserState<P> {
   /** Set if the last block's verdict is known, but not W after it. */
   readonly awaitsTrust: boolean
   readonly nextSequence: number
-  /** True from the request of a flush until it is complete. */
-  readonly isFlushing: boolean
+  /** A flush is sending the payments with a lower sequence; 0 once it is complete. */
+  readonly flushBefore: number
   /** Why the ledger refused the last block. Cleared by the next flush, which tries again. */
   readonly refusal: Refusal | undefined
   readonly early: EarlyChecking | undefined
@@ -191,7 +191,7 @@ export function createUserState<P>(
     block: undefined,
     awaitsTrust: false,
     nextSequence: 0,
-    isFlushing: false,
+    flushBefore: 0,
     refusal: undefined,
     early,
   }
@@ -224,7 +224,7 @@ export function step<P>(state: UserState<P>, event: UserEvent<P>, credit: Credit
     case 'refused':
       return refused(state, event)
     case 'flush': {
-      const flushing = { ...state, isFlushing: true, refusal: undefined }
+      const flushing = { ...state, flushBefore: state.nextSequence, refusal: undefined }
       return isAwaiting(state) ? { state: flushing, effects: [] } : drain(flushing, event.now, credit)
     }
   }
@@ -338,16 +338,18 @@ function close<P>(state: UserState<P>, pending: boolean): Step<P> {
 /** Closes a block of what is queued, with nothing pending, if it is time to. */
 function sendDue<P>(state: UserState<P>, effects: readonly Effect<P>[]): Step<P> {
   if (isAwaiting(state)) return { state, effects }
-  if (state.queue.length === 0) return { state: state.isFlushing ? { ...state, isFlushing: false } : state, effects }
-  if (!isDue(state)) return { state, effects }
+  const { queue, held, flushBefore } = state
+  if (flushBefore > 0 && ![...queue, ...held].some(({ sequence }) => sequence < flushBefore))
+    return sendDue({ ...state, flushBefore: 0 }, effects)
+  if (queue.length === 0 || !isDue(state)) return { state, effects }
   const closed = close(state, false)
   return { state: closed.state, effects: [...effects, ...closed.effects] }
 }
 
 /** True if a payment needs room (Q3), after a flush (Q6) or a lower W (Q8, Q9), and with early checking (Q11). */
 function isDue<P>(state: UserState<P>): boolean {
-  const { held, isFlushing, queuedTokens, blockSize, worth, early } = state
-  if (held.length > 0 || isFlushing || isTooMuch(state, queuedTokens, worth)) return true
+  const { held, flushBefore, queuedTokens, blockSize, worth, early } = state
+  if (held.length > 0 || flushBefore > 0 || isTooMuch(state, queuedTokens, worth)) return true
   return early !== undefined && queuedTokens * 10_000 >= blockSize * early.shareBp
 }
 
@@ -430,5 +432,5 @@ function refused<P>(state: UserState<P>, { refusal }: UserEvent<P> & { type: 're
   // held payments wait until the next flush, because the ledger would refuse the next block for the same reason
   const queue = [...kept, ...state.queue]
   const refusedState = { ...state, block: undefined, queue, queuedTokens: tokensOf(queue), worth: worthOfAll(queue) }
-  return { state: { ...refusedState, isFlushing: false, refusal }, effects }
+  return { state: { ...refusedState, flushBefore: 0, refusal }, effects }
 }

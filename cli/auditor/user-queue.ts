@@ -1,6 +1,7 @@
 // One user's queue at the auditor, with what belongs to it: created, restored from the store, and its blocks as records.
 import { layOutTokens } from '../../node/ledger/form.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/hash.ts'
 import type { SequenceHead } from '../../proto/records.ts'
 import { type SignedRecord, signRecord, type TokenBlock, type TrustTerms } from '../../proto/records.ts'
 import { factsOf } from './check.ts'
@@ -20,8 +21,21 @@ export interface User {
   lastSequence: number
   /** The record of the open block. */
   record: SignedRecord<TokenBlock> | undefined
-  /** Called when the user has nothing open any more. */
-  idle: (() => void)[]
+  /** Flushes that wait, each for the payments that were open when it began. */
+  flushes: { readonly payments: ReadonlySet<Digest>; readonly end: () => void }[]
+}
+
+/** Returns the payments that no block has decided yet. */
+export const openIn = ({ block, queue, held }: QueueState): Digest[] =>
+  [...(block?.payments ?? []), ...queue, ...held].map(({ digest }) => digest)
+
+/** Ends the flushes whose payments are decided, and all of them after a refusal. */
+export function endFlushes(user: User): void {
+  if (user.flushes.length === 0 || user.state.awaitsTrust) return
+  const open = user.state.refusal === undefined ? openIn(user.state) : []
+  for (const flush of user.flushes.splice(0))
+    if (open.some(digest => flush.payments.has(digest))) user.flushes.push(flush)
+    else flush.end()
 }
 
 /** Creates an empty queue. */
@@ -78,7 +92,7 @@ export function restoreUser(
     nextSequence: (payments.at(-1)?.sequence ?? -1) + 1,
   }
   const { terms, lastSequence } = kept
-  return { name, terms, state, lastSequence, record: block?.record, idle: [] }
+  return { name, terms, state, lastSequence, record: block?.record, flushes: [] }
 }
 
 /** Signs a closed block. */
