@@ -45,9 +45,6 @@ export interface AuditorOptions {
 /** How long a graceful stop waits for the verdicts on what it flushed, and for the banks. */
 const stopFlushMs = 2_000
 
-/** How long a flush waits for banks that do not answer. */
-const bankLimitMs = 15_000
-
 interface Parts {
   readonly context: Context
   readonly client: LedgerClient
@@ -199,17 +196,9 @@ export class Auditor {
   async flush(user?: string): Promise<{ flushed: number; refused: number; undone: number }> {
     const { queues, outbox } = this.#parts
     const flushed = await queues.flush(user)
-    const open = (): object[] => [...outbox.openTransfers(), ...outbox.openRedemptions()]
-    // not those of payments that come meanwhile
-    const due = new Set(open())
-    const settled = outbox.askBanks().then(() => {
-      // a bank may have lost some
-      for (const order of open()) due.add(order)
-      return outbox.settled()
-    })
-    await atMost(bankLimitMs, settled)
+    const undone = await outbox.flush()
     const refused = [...queues.states()].filter(([key, { refusal }]) => refusal !== undefined && key === (user ?? key))
-    return { flushed, refused: refused.length, undone: open().filter(order => due.has(order)).length }
+    return { flushed, refused: refused.length, undone }
   }
 
   /**

@@ -91,6 +91,20 @@ export interface Redeemed {
   readonly time: number
 }
 
+/** In milliseconds since 1970; without an end by default. */
+export interface TimeSpan {
+  readonly from: number
+  readonly before?: number
+}
+
+export interface Confirmed {
+  /** A transfer is named by the digest of its payment. */
+  readonly order: Digest | OpenRedemption
+  /** Milliseconds since 1970. */
+  readonly time: number
+  readonly forget: WriteOp
+}
+
 const encode = (value: unknown): Uint8Array => new TextEncoder().encode(toJson(value))
 
 const bigintOf = (value: unknown): bigint => BigInt(String(value))
@@ -244,23 +258,33 @@ export class MoneyStore {
     ]
   }
 
-  /** Yields the orders that a bank has confirmed since a time, oldest first: transfers as digests of their payments. */
-  async *confirmedSince(
+  /** Returns orders that a bank has confirmed, by time. */
+  confirmedIn(
     bank: string,
-    time: number,
-  ): AsyncGenerator<{ readonly order: Digest | OpenRedemption; readonly forget: WriteOp }> {
-    const gte = actorKey(actorPrefixes.confirmed, ended(bank), time)
-    for await (const [key, row] of this.#database.iterate({
-      ...actorRange(actorPrefixes.confirmed, ended(bank)),
-      gte,
-    })) {
+    { from, before = Number.MAX_SAFE_INTEGER }: TimeSpan,
+    which: { readonly limit: number; readonly reverse?: boolean },
+  ): Promise<Confirmed[]> {
+    const keyAt = (time: number): Uint8Array => actorKey(actorPrefixes.confirmed, ended(bank), time)
+    const gte = keyAt(from)
+    return listRows(this.#database, { gte, lt: keyAt(before), ...which }, (key, row) => {
       const id = toHex(key.subarray(gte.length, gte.length + 32))
       const order =
         row.length === 0
           ? id
           : { user: id, number: numberOfKey(key), bank, amount: new Reader(row).amount(limits.amount), isRepeat: true }
-      yield { order, forget: drop(key) }
-    }
+      return { order, time: numberOfKey(key.subarray(0, gte.length)), forget: drop(key) }
+    })
+  }
+
+  /** Returns when a bank confirmed the orders that it may have lost, and that are not open again yet. */
+  unrepeated(bank: string): TimeSpan | undefined {
+    const row = this.#database.get(actorKey(actorPrefixes.unrepeated, Buffer.from(bank)))
+    return row && decodeJson<TimeSpan>(row)
+  }
+
+  putUnrepeated(bank: string, span: TimeSpan | undefined): WriteOp {
+    const key = actorKey(actorPrefixes.unrepeated, Buffer.from(bank))
+    return span ? put(key, encode(span)) : drop(key)
   }
 
   /** Records what a block cost because a bank had not published its tokens. */

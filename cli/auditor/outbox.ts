@@ -1,12 +1,8 @@
 // Orders for banks: transfers to vendors (message 4) and redemptions (message 10). Each is stored with the decision
 // that causes it, and sent until the bank's signed reply confirms it, in order, by one worker for each kind and bank.
-//
-// A bank restored from a copy of its store lacks what it confirmed since. So after each of its starts, orders that it
-// confirmed later than its books end are sent again. Repeating an order changes nothing.
-import { setTimeout as pause } from 'node:timers/promises'
+// What a bank may have lost since is sent again (repeats.ts).
 import { createBackoff } from '../../node/p2p/backoff.ts'
 import type { WriteOp } from '../../node/storage/database.ts'
-import { TurnOfEach } from '../../node/turn.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { errorCodes, MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
@@ -14,17 +10,16 @@ import { statementToJson } from '../../proto/statements.ts'
 import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { identityOf } from '../shared/actor-home.ts'
-import { FieldReader } from '../shared/config.ts'
-import { type CallerIdentity, type Peer, replyBytes, signedCall } from '../shared/http.ts'
+import { type CallerIdentity, replyBytes } from '../shared/http.ts'
 import type { CertificateChecks } from '../shared/identity.ts'
 import { partsOf, sendParts } from '../shared/parts.ts'
-import { countTextMax } from '../shared/schemas.ts'
 import { serviceNamed } from '../shared/services.ts'
-import { clockSkewMsMax } from '../shared/signed-http.ts'
+import { atMost } from '../shared/timers.ts'
 import type { Change, Context } from './context.ts'
 import type { BankExposure } from './exposure.ts'
-import type { OpenRedemption, Settlement } from './money-store.ts'
+import type { Confirmed, OpenRedemption, Settlement } from './money-store.ts'
 import { type Paid, paidTransfer } from './paid-transfers.ts'
+import { Repeats } from './repeats.ts'
 import type { Sender } from './settling.ts'
 import type { KeptBlockAnswer } from './store.ts'
 import { type Done, retry, Workers } from './worker.ts'
@@ -34,18 +29,9 @@ const ordersMax = 256
 /** Characters of answers in one request; less than a server accepts as a body. */
 const answersCharsMax = 6 * 1024 * 1024
 
-/** After a bank's history was read, it waits so many times as long before it can have that done again. */
-const rest = { factor: 20, msMost: 120_000 } as const
+/** How long an operator's command waits for banks, in milliseconds. */
+const bankLimitMs = 15_000
 
-interface Reply<Result> {
-  /** When the bank started, in milliseconds since 1970. */
-  readonly startedAt: number
-  /** The bank's start as it was known when the request left. */
-  readonly expected: number
-  /** How many of the bank's certificates were revoked when the request left. */
-  readonly revoked: number
-  readonly results: readonly Result[]
-}
 interface Transferred {
   readonly payload: Digest
   readonly state: string
@@ -55,17 +41,6 @@ interface Redeemed {
   readonly state: string
 }
 
-/** Reads milliseconds since 1970 from a bank's reply. Throws `malformed`. */
-const timeIn = (reply: unknown, name: string): number =>
-  new FieldReader(reply, "the bank's reply", 'malformed').integer(name, 0, countTextMax)
-
-/** Reads what a bank says about each order. Throws `malformed`. */
-function resultsIn<Result>(reply: unknown): readonly Result[] {
-  const fields = new FieldReader(reply, "the bank's reply", 'malformed')
-  const results = fields.array('results', Number.MAX_SAFE_INTEGER)
-  return results.includes(null) ? fields.fail('results', 'a list of objects') : (results as readonly Result[])
-}
-
 export class Outbox implements Sender {
   readonly #context: Context
   readonly #caller: CallerIdentity
@@ -73,15 +48,15 @@ export class Outbox implements Sender {
   readonly #closing = new AbortController()
   readonly #transfers: Workers<Settlement>
   readonly #redemptions: Workers<OpenRedemption>
-  readonly #replies = new TurnOfEach<string>()
+  readonly #repeats: Repeats
+  /** How often orders were opened again. */
+  #reopenings = 0
   /** Vendors whose last transfer failed for want of an account, as `payeeOf` names them. */
   readonly #withoutAccount = new Set<string>()
   /** Banks that have lost the auditor's account. They do not tell what else they have lost. */
   readonly #forgottenBy = new Set<string>()
   /** By bank: how many of its certificates were revoked when it was last contacted without an order. */
   readonly #asking = new Map<string, { readonly revoked: number; readonly done: Promise<unknown> }>()
-  /** When each bank's history may be read again, by the monotonic clock. */
-  readonly #restsUntil = new Map<string, number>()
   /** The last numbers given out. */
   readonly #last: Record<'transfer' | 'redemption', number>
   #bookInstead: BookInstead = async () => false
@@ -112,6 +87,10 @@ export class Outbox implements Sender {
       bankOf: ({ bank }) => bank,
       send: (bank, items, done) => this.#send(bank, this.#partsOf(items), part => this.#redeem(bank, part, done)),
       onFailure: failed('redemptions_failed'),
+    })
+    this.#repeats = new Repeats(context, this.#caller, {
+      countAt: bank => this.#transfers.of(bank).repeats.size + this.#redemptions.of(bank).repeats.size,
+      reopen: (...given) => this.#reopen(...given),
     })
     this.#last = { transfer: this.#transfers.newest, redemption: this.#redemptions.newest }
   }
@@ -214,7 +193,8 @@ export class Outbox implements Sender {
     const { open, ...failure } = this.#transfers.status()
     const frozen = this.frozen().length
     const transfers = { open, frozen, ...(open > frozen && failure) }
-    return { transfers, redemptions: this.#redemptions.status() }
+    const repeating = this.#knownBanks().filter(bank => this.#context.money.unrepeated(bank))
+    return { transfers, redemptions: this.#redemptions.status(), ...(repeating.length > 0 && { repeating }) }
   }
 
   /**
@@ -245,7 +225,7 @@ export class Outbox implements Sender {
     if (members.hasEnded('bank', name)) return true
     try {
       const peer = serviceNamed(servicesFile, name, 'bank')
-      await this.#heard(peer, await this.#order(peer, '/transfers', { transfers: [] }), [])
+      await this.#repeats.heard(peer, await this.#repeats.order(peer, '/transfers', { transfers: [] }), [])
       this.#forgottenBy.delete(name)
       return true
     } catch (error) {
@@ -255,10 +235,31 @@ export class Outbox implements Sender {
     }
   }
 
-  /** Resolves once the banks have accepted everything that they will accept. */
-  async settled(): Promise<void> {
-    await this.#redemptions.settled()
-    await this.#transfers.settled()
+  /**
+   * Tries the open orders once more after `first`, and those that the banks turn out to have lost. Does not wait for new
+   * ones, nor longer than `bankLimitMs`: a bank can claim a loss with every reply.
+   */
+  async settled(first?: Promise<void>): Promise<void> {
+    let isAwaited = true
+    const settle = async (): Promise<void> => {
+      await first
+      for (let known = -1; isAwaited && known !== this.#reopenings; ) {
+        known = this.#reopenings
+        await this.#redemptions.settled()
+        await this.#transfers.settled()
+      }
+    }
+    await atMost(bankLimitMs, settle())
+    isAwaited = false
+  }
+
+  /** Asks the banks, and settles. Returns how many orders stay open, new ones aside. */
+  async flush(): Promise<number> {
+    const open = (): object[] => [...this.openTransfers(), ...this.openRedemptions()]
+    const before = open()
+    await this.settled(this.askBanks())
+    const due = new Set([...before, ...this.#transfers.repeats(), ...this.#redemptions.repeats()])
+    return open().filter(order => due.has(order)).length
   }
 
   /**
@@ -293,15 +294,17 @@ export class Outbox implements Sender {
   async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
-    const known = this.#lossesOf(bank)
-    const reply = await this.#order<Transferred>(peer, '/transfers', { transfers }).catch(async (error: unknown) => {
-      // the same code without a payment means that the auditor's key has somebody else's account
-      const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
-      if (part.length > 1 || !isAboutIt) throw error
-      // a failure counts as a refusal of this transfer, or it would hold up the others
-      if (!(await this.#endConflict(bank, part[0]!, known))) throw error
-      done(part[0]![0])
-    })
+    const known = this.#repeats.markOf(bank)
+    const reply = await this.#repeats
+      .order<Transferred>(peer, '/transfers', { transfers })
+      .catch(async (error: unknown) => {
+        // the same code without a payment means that the auditor's key has somebody else's account
+        const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
+        if (part.length > 1 || !isAboutIt) throw error
+        // a failure counts as a refusal of this transfer, or it would hold up the others
+        if (!(await this.#endConflict(bank, part[0]!, known))) throw error
+        done(part[0]![0])
+      })
     if (!reply) return
     const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
     const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
@@ -313,46 +316,28 @@ export class Outbox implements Sender {
     if (failed)
       this.#transfers.of(bank).lastFailure =
         errorCodes.find(code => code === states.get(failed[1].payload)) ?? 'malformed'
-    await this.#heard(peer, reply, this.#putPaid(bank, paid))
-    for (const [number] of paid) done(number)
+    await this.#repeats.heard(peer, reply, this.#putPaid(bank, paid), () => {
+      for (const [number] of paid) done(number)
+    })
   }
 
-  /** Ends a transfer in whose place the bank has paid another. False if it stays open. `known`: `#lossesOf` when it was sent. */
+  /** Ends a transfer in whose place the bank has paid another. False if it stays open. `known`: `markOf` when it was sent. */
   async #endConflict(bank: string, open: OpenTransfer, known: string): Promise<boolean> {
     const [, settlement] = open
     const paid = await this.paidAt(bank, settlement.payload).catch(() => undefined)
     if (!paid) return false
     if (await this.#bookInstead(settlement, paid)) return true
-    return this.#replies.run(bank, async () => {
-      // the bank may have lost what it had paid, and the repeats for that loss are over
-      if (this.#lossesOf(bank) !== known) return false
-      // a thief came first: repeating the order would not help, and reconciling shows it
-      await this.#context.write([{ operations: this.#putPaid(bank, [open]) }])
-      return true
-    })
+    // a thief came first: repeating the order would not help, and reconciling shows it
+    return this.#repeats.confirmUnlessLost(bank, known, this.#putPaid(bank, [open]))
   }
 
   #putPaid(bank: string, paid: readonly OpenTransfer[]): WriteOp[] {
     const { money } = this.#context
-    const time = Date.now()
+    const time = this.#repeats.confirmedAt(bank)
     return paid.flatMap(([number, { payload }]) => [
       money.dropOpenTransfer(number),
       money.putTransferred(payload, bank, time),
     ])
-  }
-
-  /** Returns a text that changes whenever a bank's confirmed orders are opened again. */
-  #lossesOf(bank: string): string {
-    const { money } = this.#context
-    return `${money.bankStart(bank)} ${money.bankRevocations(bank)}`
-  }
-
-  async #order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
-    const expected = this.#context.money.bankStart(peer.name) ?? 0
-    // a thief's reply may still wait for its turn after the revocation, and must not count as the first one since
-    const revoked = this.#context.home.members.revokedCount('bank', peer.name)
-    const reply = await signedCall(this.#caller, peer, 'POST', path, body)
-    return { startedAt: timeIn(reply, 'startedAt'), expected, revoked, results: resultsIn<Result>(reply) }
   }
 
   /** Yields as many redemptions at a time as fit into a request. */
@@ -381,9 +366,9 @@ export class Outbox implements Sender {
       givenUp?.length ? [[decodeRecordVerdict(answer.recordLeaf).record, givenUp]] : [],
     )
     const body = { answers, ...(owing.length > 0 && { givenUp: Object.fromEntries(owing) }) }
-    const reply = await this.#order<Redeemed>(peer, '/redemptions', body)
+    const reply = await this.#repeats.order<Redeemed>(peer, '/redemptions', body)
     const { results } = reply
-    const time = Date.now()
+    const time = this.#repeats.confirmedAt(bank)
     const { money, log } = this.#context
     const redeemed: Answered[] = []
     const operations = part.flatMap(({ number, redemption }, at) => {
@@ -400,63 +385,32 @@ export class Outbox implements Sender {
       redeemed.push(part[at]!)
       return [money.dropOpenRedemption(number), ...money.putRedeemed(redemption, time)]
     })
-    await this.#heard(peer, reply, operations)
-    for (const { number, redemption } of redeemed) {
-      if (!redemption.isRepeat) this.#banks.add(bank, -redemption.amount)
-      done(number)
-    }
+    await this.#repeats.heard(peer, reply, operations, () => {
+      for (const { number, redemption } of redeemed) {
+        if (!redemption.isRepeat) this.#banks.add(bank, -redemption.amount)
+        done(number)
+      }
+    })
     if (redeemed.length > 0) this.#transfers.retry()
   }
 
-  /** Stores what a bank has confirmed in a reply. Replies take turns, or a start could be noticed between a reply and its write. */
-  #heard(peer: Peer, { startedAt, expected, revoked }: Reply<unknown>, operations: readonly WriteOp[]): Promise<void> {
-    return this.#replies.run(peer.name, async () => {
-      const known = this.#context.money.bankStart(peer.name) ?? 0
-      // clocks may jump, so times do not tell which of two starts was the later one
-      if (known !== startedAt && known !== expected)
-        throw new MupibError('unreachable', `${peer.name} has started again since it was asked`)
-      // whatever was confirmed before a revocation may have been a thief's word
-      const isRobbed = revoked > this.#context.money.bankRevocations(peer.name)
-      if (known !== startedAt || isRobbed)
-        await this.#repeatLost(peer, known, startedAt, isRobbed ? revoked : undefined)
-      await this.#context.write([{ operations }])
-    })
-  }
-
-  /**
-   * Opens the orders again that a bank may have lost at its starts since the known one. It may claim a start with every
-   * reply, so it has to wait between two. With the number of its `revoked` certificates, opens all.
-   */
-  async #repeatLost(peer: Peer, known: number, startedAt: number, revoked?: number): Promise<void> {
+  async #reopen(bank: string, orders: readonly Confirmed[], also: readonly WriteOp[]): Promise<void> {
     const { money, log } = this.#context
-    const bank = peer.name
-    const booksUpTo = revoked
-      ? 0
-      : timeIn(await signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`), 'booksUpTo')
-    const restMs = (this.#restsUntil.get(bank) ?? 0) - performance.now()
-    if (restMs > 0) await pause(restMs, undefined, { signal: this.#closing.signal })
-    const begun = performance.now()
-    const operations = [money.putBankStart(bank, startedAt)]
-    if (revoked) operations.push(money.putBankRevocations(bank, revoked))
     const transfers: OpenTransfer[] = []
     const redemptions: (readonly [number, OpenRedemption])[] = []
-    // the bank would have refused the request if our clocks had differed by more
-    for await (const { order, forget } of money.confirmedSince(bank, Math.max(0, booksUpTo - clockSkewMsMax))) {
+    const reopening = orders.flatMap(({ order, forget }) => {
       const isTransfer = typeof order === 'string'
       const number = this.next(isTransfer ? 'transfer' : 'redemption')
       if (isTransfer) transfers.push([number, money.settlement(order)!])
       else redemptions.push([number, order])
-      operations.push(
-        forget,
-        isTransfer ? money.putOpenTransfer(number, order) : money.putOpenRedemption(number, order),
-      )
-    }
-    await this.#context.write([{ operations }])
-    if (transfers.length + redemptions.length === 0) return
-    this.#restsUntil.set(bank, performance.now() + Math.min(rest.factor * (performance.now() - begun), rest.msMost))
+      return [forget, isTransfer ? money.putOpenTransfer(number, order) : money.putOpenRedemption(number, order)]
+    })
+    await this.#context.write([{ operations: [...also, ...reopening] }])
+    if (orders.length === 0) return
+    this.#reopenings += 1
     log({ kind: 'orders_repeated', bank, transfers: transfers.length, redemptions: redemptions.length })
-    for (const [number, redemption] of redemptions) this.#redemptions.add(number, redemption)
-    for (const [number, settlement] of transfers) this.#transfers.add(number, settlement)
+    for (const [number, redemption] of redemptions) this.#redemptions.add(number, redemption, true)
+    for (const [number, settlement] of transfers) this.#transfers.add(number, settlement, true)
   }
 
   async close(): Promise<void> {

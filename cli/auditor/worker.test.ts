@@ -146,3 +146,18 @@ it('does not walk through what is stuck whenever something is added', async () =
   expect(send.mock.calls.length).toBeGreaterThanOrEqual(10)
   expect(walks.mock.calls.length).toBeLessThanOrEqual(1)
 })
+
+it('settles although a new item arrives during every attempt', async () => {
+  let last = 1
+  const worker = new Worker<string>({
+    open: new Map([[last, 'first']]),
+    ...quiet(),
+    send: async (items, done) => {
+      if (last < 10) worker.add(++last, 'later')
+      for (const number of items.keys()) done(number)
+    },
+  })
+  worker.start()
+  await worker.settled()
+  expect([...worker.open.keys()]).toEqual([3])
+})

@@ -3,6 +3,7 @@
 import { createBackoff } from '../../node/p2p/backoff.ts'
 import type { MupibError } from '../../proto/errors.ts'
 import { toMupibError } from '../shared/errors.ts'
+import { atMost } from '../shared/timers.ts'
 
 /** Pauses between attempts, in milliseconds. */
 export const retry = { firstMs: 200, capMs: 30_000 } as const
@@ -22,6 +23,8 @@ export interface WorkerOptions<T> {
 
 export class Worker<T> {
   readonly open: Map<number, T>
+  /** Numbers of the open items that were added as repeats. */
+  readonly repeats = new Set<number>()
   /** Open items that are not stuck, that is, have not failed since the last retry. An outage leaves very many stuck. */
   #due: Map<number, T>
   /** When to retry, by the monotonic clock, however much is added meanwhile; undefined if nothing is stuck. */
@@ -29,13 +32,11 @@ export class Worker<T> {
   /** Earliest time of the next attempt. */
   #nextAt = 0
   #isGathering = false
-  /** Since the last attempt began, whose failures then say nothing about the next. */
-  #isRetried = false
   readonly #options: WorkerOptions<T>
   #wake: () => void = () => {}
   #running: Promise<void> = Promise.resolve()
-  #attempting: Promise<boolean> = Promise.resolve(false)
-  readonly #idle: (() => void)[] = []
+  /** Those who wait for the end of the next attempt. */
+  readonly #waiting: (() => void)[] = []
   /** Why the last attempt left something undone. */
   lastFailure: string | undefined
 
@@ -49,7 +50,8 @@ export class Worker<T> {
     this.#running = this.#run()
   }
 
-  add(number: number, item: T): void {
+  add(number: number, item: T, isRepeat = false): void {
+    if (isRepeat) this.repeats.add(number)
     this.open.set(number, item)
     this.#due.set(number, item)
     if (!this.#isGathering) this.#wake()
@@ -59,33 +61,32 @@ export class Worker<T> {
   remove(item: T): number | undefined {
     const [number] = [...this.open].find(([, open]) => open === item) ?? []
     if (number === undefined) return undefined
-    this.open.delete(number)
-    // it must not count as due any more
+    this.#end(number)
     this.retry()
     return number
   }
 
+  #end(number: number): void {
+    for (const numbers of [this.open, this.#due, this.repeats]) numbers.delete(number)
+  }
+
   /** Sends everything now, stuck items as well. */
   retry(): void {
-    this.#isRetried = true
-    this.#due = new Map(this.open)
-    this.#retryAt = undefined
+    this.#retryAt = 0
     this.#nextAt = 0
     this.#wake()
   }
 
-  /** Tries all open items once more. Resolves once nothing is left, or only stuck items. */
+  /** Resolves once all open items were tried again. An attempt in progress began before the caller's news, and does not count. */
   async settled(): Promise<void> {
-    // an attempt in progress began before the caller's news, and may still fail
-    await this.#attempting
+    if (this.#options.signal.aborted || this.open.size === 0) return
     this.retry()
-    while (!this.#options.signal.aborted && this.#due.size > 0)
-      await new Promise<void>(resolve => this.#idle.push(resolve))
+    await new Promise<void>(resolve => this.#waiting.push(resolve))
   }
 
   async close(): Promise<void> {
     this.#wake()
-    for (const resolve of this.#idle.splice(0)) resolve()
+    for (const resolve of this.#waiting.splice(0)) resolve()
     await this.#running
   }
 
@@ -97,34 +98,25 @@ export class Worker<T> {
         this.#due = new Map(this.open)
         this.#retryAt = undefined
       }
-      if (this.#due.size > 0 && now >= this.#nextAt) {
+      const waiting = this.#waiting.splice(0)
+      const isDue = this.#due.size > 0 && now >= this.#nextAt
+      if (isDue) {
         this.#nextAt = now + gatherMs
-        this.#attempting = this.#attempt(new Map(this.#due))
-        if (await this.#attempting) backoff.reset()
+        if (await this.#attempt(new Map(this.#due))) backoff.reset()
         if (this.open.size > this.#due.size) this.#retryAt ??= performance.now() + backoff.next()
-        continue
       }
-      this.#isGathering = this.#due.size > 0
-      if (!this.#isGathering) for (const resolve of this.#idle.splice(0)) resolve()
-      // a retry ends the pause, and new items unless others wait already
-      const until = Math.min(
-        this.#retryAt ?? Number.POSITIVE_INFINITY,
-        this.#isGathering ? this.#nextAt : Number.POSITIVE_INFINITY,
-      )
-      await this.#sleep(Number.isFinite(until) ? Math.max(0, until - performance.now()) : undefined)
-      this.#isGathering = false
+      for (const resolve of waiting) resolve()
+      if (!isDue) await this.#sleep()
     }
   }
 
   /** Returns whether anything was done. */
   async #attempt(due: ReadonlyMap<number, T>): Promise<boolean> {
     const left = new Set(due.keys())
-    this.#isRetried = false
     try {
       await this.#options.send(due, number => {
         left.delete(number)
-        this.open.delete(number)
-        this.#due.delete(number)
+        this.#end(number)
       })
     } catch (error) {
       if (this.#options.signal.aborted) return false
@@ -132,19 +124,20 @@ export class Worker<T> {
       this.lastFailure = failure.code
       this.#options.onFailure(failure)
     }
-    if (!this.#isRetried) for (const number of left) this.#due.delete(number)
+    for (const number of left) this.#due.delete(number)
     if (left.size === 0) this.lastFailure = undefined
     return left.size < due.size
   }
 
-  /** Sleeps until something wakes it or the time is over. */
-  async #sleep(forMs?: number): Promise<void> {
-    let timer: NodeJS.Timeout | undefined
-    await new Promise<void>(resolve => {
+  /** Sleeps until the next attempt. A retry ends the pause, and so do new items unless others wait already. */
+  async #sleep(): Promise<void> {
+    this.#isGathering = this.#due.size > 0
+    const until = this.#isGathering ? Math.min(this.#retryAt ?? this.#nextAt, this.#nextAt) : this.#retryAt
+    const woken = new Promise<void>(resolve => {
       this.#wake = resolve
-      if (forMs !== undefined) timer = setTimeout(resolve, forMs)
     })
-    clearTimeout(timer)
+    await (until === undefined ? woken : atMost(Math.max(0, until - performance.now()), woken))
+    this.#isGathering = false
   }
 }
 
@@ -189,13 +182,17 @@ export class Workers<T> {
     for (const worker of this.#all) worker.start()
   }
 
-  add(number: number, item: T): void {
+  add(number: number, item: T, isRepeat = false): void {
     this.newest = Math.max(this.newest, number)
-    this.of(this.#options.bankOf(item)).add(number, item)
+    this.of(this.#options.bankOf(item)).add(number, item, isRepeat)
   }
 
   open(): T[] {
     return this.#all.flatMap(({ open }) => [...open.values()])
+  }
+
+  repeats(): T[] {
+    return this.#all.flatMap(({ open, repeats }) => [...repeats].map(number => open.get(number)!))
   }
 
   status(): { readonly open: number; readonly lastFailure?: string } {

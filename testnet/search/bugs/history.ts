@@ -127,7 +127,7 @@ export const formerBugs: readonly PlantedBug[] = [
     'old-bank-not-told',
     'an auditor does not repeat what a bank confirmed before it got an old store',
     change(
-      'cli/auditor/outbox.ts',
+      'cli/auditor/repeats.ts',
       'if (known !== startedAt || isRobbed)',
       'if ((known !== startedAt && !(known > 0 && BUG)) || isRobbed)',
     ),
