@@ -39,8 +39,10 @@ export async function tokenStates(
       throw new MupibError('holder_mismatch', `token ${serial} is another holder's`, { field: 'serials' })
   }
   const queued = new Set(returns.undecided(holder).map(({ group, index }) => `${group.publication}-${index}`))
+  // only now, so that a return that is decided meanwhile is in one of the two
+  const uses = new Map([...read.keys()].map(publication => [publication, context.tokens.tokenUse(publication)]))
   const stateOf = ({ serial, publication, index }: (typeof places)[number]): TokenKnown => {
-    const use = context.tokens.tokenUse(publication)
+    const use = uses.get(publication)
     if (!use) throw notIssued(serial)
     if (unusableOf(use, [index]) !== undefined) return 'consumed'
     return queued.has(`${publication}-${index}`) ? 'queued' : 'unknown'
