@@ -21,15 +21,19 @@ export function isAlive(pid: number): boolean {
   }
 }
 
+/** Returns the fields of a process's `stat` from the third on (proc(5)); the second may hold blanks and brackets. Throws if there is none. */
+export function procFields(pid: number): string[] {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+}
+
 /**
  * Returns the boot and the clock tick at which a process began (proc(5)), which tell it from others with its id.
  * Undefined if the system does not say.
  */
 function birthOf(pid: number): string | undefined {
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    // field 22, counted from behind the name, which may contain spaces
-    const tick = stat.slice(stat.lastIndexOf(')')).split(' ')[20]
+    const tick = procFields(pid)[19]
     return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()} ${tick}`
   } catch {
     return undefined

@@ -5,7 +5,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defaultDir } from '../../cli/shared/output.ts'
-import { isAlive } from '../../cli/shared/run-file.ts'
+import { isAlive, procFields } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Actor } from './folders.ts'
 
@@ -41,12 +41,6 @@ function procEntry(pid: number): ProcessEntry | undefined {
   } catch {
     return undefined
   }
-}
-
-// The second field of stat, the program's name in brackets, may hold blanks and brackets itself: read after the last one.
-function procFields(pid: number): string[] {
-  const stat = fs.readFileSync(`/proc/${pid}/stat`, 'utf8')
-  return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
 }
 
 const procState = (pid: number): string | undefined => procFields(pid)[0]
