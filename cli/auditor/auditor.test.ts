@@ -67,7 +67,7 @@ interface BlockRow {
   readonly tokens: { verdict: string; use: string; charged: boolean }[]
 }
 const blocksOf = (auditor: Auditor, { key }: TestUser): BlockRow[] =>
-  blocksJson(auditor, key, auditor.queues.state(key)!) as unknown as BlockRow[]
+  blocksJson(auditor, [[key, auditor.queues.state(key)!]]) as unknown as BlockRow[]
 
 describe('payments', () => {
   it('are delivered below W, and the one that reaches it by the verdict', async () => {

@@ -1,11 +1,13 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { partsOf } from '../shared/parts.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { AuditorWorld } from '../testing/auditor.ts'
 import { run } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { mupib } from '../testing/programs.ts'
+import { allBlocks, auditorOperations } from './operations.ts'
 
 it('flush and status say what the bank has not paid, and why; the lists show the payment', async () => {
   const world = await PartyWorld.start()
@@ -35,6 +37,26 @@ it('flush and status say what the bank has not paid, and why; the lists show the
     expect(output).toMatch(line)
     expect(output).not.toMatch(/undefined|NaN|object/)
   }
+})
+
+it('lists blocks in pages, each block once', async () => {
+  const world = await AuditorWorld.start()
+  onTestFinished(() => world.close())
+  const auditor = await world.auditor({})
+  world.onClose(() => auditor.close())
+  const users = [await world.user(1_500), await world.user(1_500)]
+  for (const user of users)
+    for (const tokens of partsOf(user.tokens, 500)) {
+      await world.buy(auditor, user, tokens)
+      await auditor.queues.flush()
+    }
+  const { blocks } = await auditorOperations(auditor)
+  expect(await blocks()).toHaveLength(4)
+  const keys = users.map(({ key }) => key).sort()
+  expect(await allBlocks(after => blocks(undefined, after))).toMatchObject(
+    keys.flatMap(user => [1, 2, 3].map(number => ({ user, number }))),
+  )
+  await expect(blocks(undefined, 'alice')).rejects.toMatchObject({ code: 'bad_input' })
 })
 
 it.for([

@@ -76,11 +76,12 @@ function addSubmit(auditor: Command): void {
 
 /** Lists the orders that banks have not carried out, with the reason. */
 function outboxPairs(outbox: Json): [string, string][] {
-  return ['transfers', 'redemptions'].map(kind => {
+  const counts = ['transfers', 'redemptions'].map((kind): [string, string] => {
     const { open, lastFailure, frozen } = outbox[kind] as Json
     const reasons = [lastFailure, frozen && `${frozen} frozen: see "mupib auditor frozen list"`].filter(Boolean)
     return [`open ${kind}`, reasons.length > 0 ? `${open} (${reasons.join('; ')})` : String(open)]
   })
+  return outbox.repeating ? [...counts, ['more to repeat', `at ${outbox.repeating}, once these are done`]] : counts
 }
 
 function blocksText(blocks: readonly Json[]): string {
@@ -126,7 +127,9 @@ function addLists(auditor: Command): void {
       .examples(`mupib auditor ${name}`, `mupib auditor ${name} alice --json`)
       .does(async (output, user: string | undefined) => {
         await withAuditor(output, async operations => {
-          output.result(await operations[name](user), rows => text(rows, output))
+          const { allBlocks } = await import('./operations.ts')
+          const listing = name === 'queue' ? operations.queue(user) : allBlocks(after => operations.blocks(user, after))
+          output.result(await listing, rows => text(rows, output))
         })
       })
   }

@@ -9,7 +9,7 @@ import { identityOf, runningService } from '../shared/actor-home.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
 import { readJson } from '../shared/files.ts'
-import { ownService } from '../shared/http.ts'
+import { ownService, wholeStoreMs } from '../shared/http.ts'
 import { certificateBytes } from '../shared/identity.ts'
 import { type Json, type Output, plain } from '../shared/output.ts'
 import { checkDigest, fieldsOfPayment, userPaymentFromJson } from '../shared/payment.ts'
@@ -105,8 +105,8 @@ export async function auditorOperations(auditor: Auditor) {
       const done = await auditor.flush(user === undefined ? undefined : people.keyOf(user))
       return { ...done, forgottenBy: auditor.outbox.forgottenBy(), outbox: auditor.outbox.status() }
     },
-    blocks: async (user?: string) =>
-      selected(user).flatMap(([name, state]) => reports.blocksJson(auditor, name, state)),
+    /** Returns a page for `allBlocks`. */
+    blocks: async (user?: string, after?: string) => reports.blocksJson(auditor, selected(user), after),
     queue: async (user?: string) => selected(user).map(([name, state]) => reports.queueJson(auditor, name, state)),
     trust: async () => {
       const users = new Set([...(await book.users()), ...queues.states().keys()])
@@ -132,28 +132,40 @@ export async function auditorOperations(auditor: Auditor) {
   }
 }
 
+/** Joins the pages of `GET /blocks`. Each begins after a block that is given as USER-NUMBER, and the last one is empty. */
+export async function allBlocks<Row>(page: (after: string) => Promise<readonly Row[]>): Promise<Row[]> {
+  const pages = [await page('')]
+  for (let last = pages[0]!.at(-1); last; last = pages.at(-1)!.at(-1)) {
+    const { user, number } = last as Json
+    pages.push(await page(`${user}-${number}`))
+  }
+  return pages.flat()
+}
+
 const query = (name: string, value: string | undefined): string =>
   value === undefined ? '' : `?${name}=${encodeURIComponent(value)}`
 
 function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
   const call = ownService(identityOf(home), base)
+  const scan = ownService(identityOf(home), base, { limitMs: wholeStoreMs })
   return {
     submit: payment => call('POST', '/submissions', payment),
     settled: digest => call('GET', `/submissions/${digest}`),
     purchases: since => call('GET', `/purchases?since=${since}`),
     purchase: digest => call('GET', `/purchases/${checkDigest(digest)}`),
     flush: user => call('POST', '/flush', user === undefined ? {} : { user }),
-    blocks: user => call('GET', `/blocks${query('user', user)}`),
+    blocks: (user, after = '') =>
+      call('GET', `/blocks?${new URLSearchParams({ after, ...(user !== undefined && { user }) })}`),
     queue: user => call('GET', `/queue${query('user', user)}`),
     trust: () => call('GET', '/trust'),
     trustOf: user => call('GET', `/trust/${encodeURIComponent(user)}/history`),
     trustFile: user => call('GET', `/trust/${encodeURIComponent(user)}/file`),
-    risk: () => call('GET', '/risk'),
+    risk: () => scan('GET', '/risk'),
     riskOf: user => call('GET', `/risk/${encodeURIComponent(user)}`),
-    books: () => call('GET', '/books'),
+    books: () => scan('GET', '/books'),
     frozen: () => call('GET', '/frozen'),
     unfreeze: (payment, ruling) => call('POST', `/frozen/${checkDigest(payment)}/${ruling}`, {}),
-    audit: at => call('POST', '/audit', at),
+    audit: at => scan('POST', '/audit', at),
     payload: digest => call('GET', `/payloads/${checkDigest(digest)}`),
     proof: (serial, payload) => call('GET', `/proofs/${encodeURIComponent(serial)}${query('payload', payload)}`),
     status: () => call('GET', '/status'),

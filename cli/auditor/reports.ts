@@ -179,34 +179,45 @@ export async function booksJson(auditor: Auditor): Promise<Json> {
   }
 }
 
-/** `auditor blocks`: the user's token blocks with their verdicts. */
-export function blocksJson(auditor: Auditor, user: string, state: QueueState): Json[] {
-  const { members } = auditor.home
+/** Tokens after which a page of blocks ends. The auditor takes no payments while it builds one. */
+const pageTokens = 2_000
+
+/** `auditor blocks`: a page of these users' token blocks, by key and number, after USER-NUMBER. Throws `bad_input`. */
+export function blocksJson(auditor: Auditor, users: readonly (readonly [string, QueueState])[], after = ''): Json[] {
+  if (!/^([0-9a-f]{64}-\d{1,15})?$/.test(after))
+    throw new MupibError('bad_input', '"after" is a key, a dash and a number')
+  const [firstUser = '', lastNumber = 0] = after.split('-')
   const blocks: Json[] = []
-  const newest = state.block?.number ?? state.last.number
-  for (let number = 1; number <= newest; number++) {
-    const kept = auditor.context.store.block(user, number)
-    if (!kept) continue
-    const { record, digest } = kept.record
-    const answer = auditor.blockAnswer(user, number)
-    const tokenCount = record.transactions.reduce((sum, payment) => sum + payment.tokens.length, 0)
-    const { pending, transactions } = record
-    const about = { user, number, digest, pending, transactions: transactions.length, tokenCount }
-    if (!answer) {
-      blocks.push({ ...about, state: 'awaited' })
-      continue
+  let tokens = 0
+  for (const [user, { block, last }] of users.filter(([key]) => key >= firstUser).sort(([a], [b]) => (a < b ? -1 : 1)))
+    for (let number = user === firstUser ? Number(lastNumber) + 1 : 1; number <= (block ?? last).number; number++) {
+      const row = blockJson(auditor, user, number)
+      if (!row) continue
+      blocks.push(row)
+      tokens += row.tokenCount
+      // sorting the users for each page must not take longer than the page
+      if (tokens >= Math.max(pageTokens, users.length)) return blocks
     }
-    const header = decodeHeader(answer.answer.header)
-    const tokens = transactionsOf(answer).flatMap(({ payload, tokens: judged }) =>
-      judged.map(({ bank, publication, index, verdict, reason, use, charged }) => {
-        const serial = serialText(members, bank, publication, index)
-        return { serial, payload, verdict, reason, use, charged }
-      }),
-    )
-    const decided = { height: header.height, time: isoTime(header.time), latencyMs: answer.latencyMs }
-    blocks.push({ ...about, state: 'decided', ...decided, tokens })
-  }
   return blocks
+}
+
+function blockJson(auditor: Auditor, user: string, number: number) {
+  const kept = auditor.context.store.block(user, number)
+  if (!kept) return undefined
+  const { record, digest } = kept.record
+  const answer = auditor.blockAnswer(user, number)
+  const { pending, transactions } = record
+  const tokenCount = transactions.reduce((sum, payment) => sum + payment.tokens.length, 0)
+  const about = { user, number, digest, pending, transactions: transactions.length, tokenCount }
+  if (!answer) return { ...about, state: 'awaited' }
+  const { height, time } = decodeHeader(answer.answer.header)
+  const tokens = transactionsOf(answer).flatMap(({ payload, tokens: judged }) =>
+    judged.map(({ bank, publication, index, verdict, reason, use, charged }) => {
+      const serial = serialText(auditor.home.members, bank, publication, index)
+      return { serial, payload, verdict, reason, use, charged }
+    }),
+  )
+  return { ...about, state: 'decided', height, time: isoTime(time), latencyMs: answer.latencyMs, tokens }
 }
 
 /** `auditor queue`. */

@@ -131,7 +131,9 @@ function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperation
   server.get('/trust', operatorScan, () => operations.trust())
   server.get<ByUser>('/trust/:user/history', request => operations.trustOf(request.params.user))
   server.get<ByUser>('/trust/:user/file', request => operations.trustFile(request.params.user))
-  server.get<OfUser>('/blocks', operatorScan, request => operations.blocks(request.query.user))
+  server.get<{ Querystring: { user?: string; after?: string } }>('/blocks', operatorScan, ({ query }) =>
+    operations.blocks(query.user, query.after),
+  )
   server.get<OfUser>('/queue', operatorScan, request => operations.queue(request.query.user))
   server.get('/risk', operatorScan, () => operations.risk())
   server.get<ByUser>('/risk/:user', request => operations.riskOf(request.params.user))

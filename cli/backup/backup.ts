@@ -7,14 +7,11 @@ import { readFormerKeys } from '../bank/home.ts'
 import { identityOf, openPartyHome, type PartyHome, readCertificateFile, runningService } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { besideFile, readConfig, statOf } from '../shared/files.ts'
-import { ownService } from '../shared/http.ts'
+import { ownService, wholeStoreMs } from '../shared/http.ts'
 import { interruptible } from '../shared/interrupt.ts'
 import { outputFolder } from '../shared/output-paths.ts'
 import { makeWhole } from '../shared/own-folders.ts'
 import { copyFolder, copyStores } from '../shared/store-copies.ts'
-
-/** How long a service may take to copy its stores, in milliseconds; large ones take minutes. */
-const copyMsMax = 3_600_000
 
 export interface BackupMade {
   readonly name: string
@@ -111,7 +108,9 @@ async function takeFromService(home: PartyHome, http: string, to: string): Promi
   try {
     // or Ctrl-C would leave the draft behind
     await interruptible(signal =>
-      ownService(identityOf(home), http, { limitMs: copyMsMax, signal })('POST', '/copies', { process: process.pid }),
+      ownService(identityOf(home), http, { limitMs: wholeStoreMs, signal })('POST', '/copies', {
+        process: process.pid,
+      }),
     )
     cpSync(made, to, { recursive: true })
     return true

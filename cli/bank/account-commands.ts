@@ -93,24 +93,31 @@ function addStatement(bank: Command): void {
   bank
     .command('statement [user]')
     .description('what moved on an account, with its running balance; without a user, on every account')
+    .option('--after <entry>', 'only what follows the entry with this number, which an earlier statement shows')
     .option('--csv', 'as CSV')
-    .examples('mupib bank statement alice', 'mupib bank statement alice --csv > alice.csv')
-    .does(async (output, user: string | undefined, options: { csv?: boolean }) => {
-      const [{ accountOf }, { statementToCsv, statementsToCsv }] = await Promise.all([
+    .examples(
+      'mupib bank statement alice',
+      'mupib bank statement alice --csv > alice.csv',
+      'mupib bank statement --after 1200',
+    )
+    .does(async (output, user: string | undefined, options: { csv?: boolean; after?: string }) => {
+      const [{ accountOf, numberOf }, { statementToCsv, statementsToCsv }] = await Promise.all([
         argumentsModule(),
         import('./json.ts'),
       ])
+      const { after = '0' } = options
+      const since = after === '0' ? 0 : numberOf(after, 'journal entry')
       await withBank(output, async operations => {
         if (user !== undefined) {
           const account = await accountOf(operations, output.dir, user)
-          const statement = await operations.statement(account).catch(naming(account, user))
+          const statement = await operations.statement(account, since).catch(naming(account, user))
           if (options.csv === true) process.stdout.write(statementToCsv(statement))
           else output.result(statement, statementText)
           return
         }
         const { accounts } = await operations.accounts()
         const statements: StatementOfJson[] = []
-        for (const { key } of accounts) statements.push(await operations.statement(key))
+        for (const { key } of accounts) statements.push(await operations.statement(key, since))
         if (options.csv === true) process.stdout.write(statementsToCsv(statements))
         else output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(statementText).join('\n\n')))
       })

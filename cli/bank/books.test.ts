@@ -274,10 +274,9 @@ it('a journal, a balance or a count of tokens that was changed is a fault of the
     return key === account ? 11n : stored.call(this, key)
   })
   expect(await faultsWith(richer)).toEqual([differs, 'all balances sum to 3'])
-  const { tokenUse } = BankStore.prototype
-  const fewer = vi.spyOn(BankStore.prototype, 'tokenUse').mockImplementation(function (this: BankStore, number) {
-    const use = tokenUse.call(this, number)!
-    return number === tokens[0]!.group.publication ? expireTokens(use) : use
+  const { tokenUses } = BankStore.prototype
+  const fewer = vi.spyOn(BankStore.prototype, 'tokenUses').mockImplementation(function (this: BankStore, read) {
+    return tokenUses.call(this, (at, use) => read(at, at === tokens[0]!.group.publication ? expireTokens(use) : use))
   })
   expect(await faultsWith(fewer)).toEqual([
     expect.stringMatching(/^the books owe \d+ for tokens, and \d+ are outstanding$/),

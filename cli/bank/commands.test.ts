@@ -93,6 +93,7 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     )
     fs.rmSync(path.join(net.dir, 'users', 'bob'), { recursive: true })
     expect(await run('statement', 'bob')).toEqual(await run('statement', key))
+    expect(await run('statement', 'alice', '--after', '1')).toMatchObject({ rows: [{ entry: 2 }] })
     child.kill('SIGTERM')
     expect(await once(child, 'exit')).toEqual([0, null])
     // no service is running, so the command opens the store itself

@@ -53,9 +53,12 @@ export const statementRowsMax = 1_024
 /** Returns the entry after which a statement may go on; undefined for its last page. */
 export const nextPageAfter = ({ rows }: StatementOfJson): number | undefined => rows[statementRowsMax - 1]?.entry
 
-/** Joins the pages of a statement, which `page` returns by the entry after which each begins. */
-export async function wholeStatement(page: (after: number) => Promise<StatementOfJson>): Promise<StatementOfJson> {
-  const pages = [await page(0)]
+/** Joins the pages of a statement after entry `since`. `page` returns each by the entry after which it begins. */
+export async function wholeStatement(
+  page: (after: number) => Promise<StatementOfJson>,
+  since = 0,
+): Promise<StatementOfJson> {
+  const pages = [await page(since)]
   for (let after = nextPageAfter(pages[0]!); after !== undefined; after = nextPageAfter(pages.at(-1)!))
     pages.push(await page(after))
   return { account: pages.at(-1)!.account, rows: pages.flatMap(({ rows }) => rows) }

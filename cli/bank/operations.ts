@@ -3,7 +3,7 @@ import { bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { isoTime } from '../../proto/time.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
-import { ownService } from '../shared/http.ts'
+import { ownService, wholeStoreMs } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
 import { type Json, type Output, plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
@@ -71,8 +71,11 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
-    statement: (account: string) =>
-      wholeStatement(async after => statementToJson(bank.account(account), await bank.statement(account, after))),
+    statement: (account: string, since?: number) =>
+      wholeStatement(
+        async after => statementToJson(bank.account(account), await bank.statement(account, after)),
+        since,
+      ),
     books: async () => plain(booksToJson(await bank.books())),
     proof: async (publication: number) => proofJson(bank.proof(publication)),
     status: async () => plain(bank.status()),
@@ -81,6 +84,7 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
 
 function remoteBank(home: BankHome, base: string): BankOperations {
   const call = ownService(identityOf(home), base)
+  const scan = ownService(identityOf(home), base, { limitMs: wholeStoreMs })
   return {
     open: certificate => call('POST', '/accounts', { certificate }),
     accounts: name => call('GET', name === undefined ? '/accounts' : `/accounts?name=${name}`),
@@ -94,8 +98,8 @@ function remoteBank(home: BankHome, base: string): BankOperations {
       call('GET', `/publications/${publication}/tokens${holder === undefined ? '' : `?holder=${holder}`}`),
     takeBack: given => call('POST', '/returns', given),
     redeem: answers => call('POST', '/redemptions', { answers }),
-    statement: account => wholeStatement(after => call('GET', `/statement/${account}?after=${after}`)),
-    books: () => call('GET', '/books'),
+    statement: (account, since) => wholeStatement(after => call('GET', `/statement/${account}?after=${after}`), since),
+    books: () => scan('GET', '/books'),
     proof: publication => call('GET', `/publications/${publication}/proof`),
     status: () => call('GET', '/status'),
   }

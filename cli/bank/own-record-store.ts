@@ -72,11 +72,6 @@ export class OwnRecordStore {
     return drop(actorKey(actorPrefixes[kind], number))
   }
 
-  /** Returns the numbers of all records of a kind, ascending. */
-  numbers(kind: SequenceKind): Promise<number[]> {
-    return listRows(this.#database, actorRange(actorPrefixes[kind]), numberOfKey)
-  }
-
   /** Returns the highest numbers below one, ascending. */
   async numbersBefore(kind: SequenceKind, before: number, limit: number): Promise<number[]> {
     const range = {

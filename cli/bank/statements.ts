@@ -176,13 +176,14 @@ async function checkEscrow(
   return { count, amount }
 }
 
-async function publicationBooks({ tokens, records }: Context): Promise<PublicationBooks[]> {
-  const numbers = await records.numbers('publication')
-  return numbers.map(publication => {
-    const { value, expiry, counts } = tokens.tokenUse(publication)!
-    return { publication, value, expiry, ...counts, outstanding: outstandingOf(counts) }
-  })
-}
+const publicationBooks = ({ tokens }: Context): Promise<PublicationBooks[]> =>
+  tokens.tokenUses((publication, { value, expiry, counts }) => ({
+    publication,
+    value,
+    expiry,
+    ...counts,
+    outstanding: outstandingOf(counts),
+  }))
 
 /** Recomputes every balance from the first entry of the journal, and finds the signed order of each transfer. */
 class Replay {

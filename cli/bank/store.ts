@@ -156,6 +156,13 @@ export class BankStore {
     return row && decodeUse(row)
   }
 
+  /** Returns something about the tokens of each publication, in order. */
+  tokenUses<T>(read: (publication: number, use: TokenUse) => T): Promise<T[]> {
+    return listRows(this.#database, actorRange(actorPrefixes.tokenUse), (key, row) =>
+      read(numberOfKey(key), decodeUse(row)),
+    )
+  }
+
   putTokenUse(publication: number, { bank, value, expiry, counts, used }: TokenUse): WriteOp {
     const writer = new Writer(used.length + 68).digest(bank).u64(value).u64(expiry)
     writer.u32(counts.issued).u32(counts.redeemed).u32(counts.returned).u32(counts.expired)

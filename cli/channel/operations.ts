@@ -8,6 +8,7 @@ import { identityOf, runningService } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { ownService, silentMs } from '../shared/http.ts'
 import { interruptible, unlessAborted } from '../shared/interrupt.ts'
+import { isDigest } from '../shared/payment.ts'
 import { atMost } from '../shared/timers.ts'
 import type { VendorChannelShown } from '../vendor/channels.ts'
 import { openVendorHome, vendorFolder } from '../vendor/home.ts'
@@ -210,6 +211,7 @@ export async function vendorChannels(
   vendor: string,
   given?: string,
 ): Promise<readonly VendorChannelJson[]> {
+  if (given !== undefined && isDigest(given)) return [await askVendor(dir, vendor, 'GET', `/channels/${given}`)]
   const told = await askVendor<{ readonly channels: readonly VendorChannelJson[] }>(dir, vendor, 'GET', '/channels')
   if (given === undefined) return told.channels
   const found = told.channels.filter(({ channel }) => channel.startsWith(given))

@@ -91,7 +91,7 @@ function weigh(file: object, genesis: Genesis): Piece[] {
   }
 }
 
-/** Pieces of one validator or auditor that are examined. */
+/** Pieces of one validator that are examined. Auditors are the user's own, so all of theirs are. */
 const findingsMax = 4_096
 
 /** Returns the answers that came. Reports the others, or a short list would say that nobody else cheated. */
@@ -157,7 +157,7 @@ async function foundByAuditors(asked: AskedForEvidence, genesis: Genesis): Promi
       return ownService(identityOf(home), base, { limitMs: silentMs })<object[]>('GET', '/findings')
     }),
   )
-  return answered(answers, asked).flatMap(list => firstOf(list, asked))
+  return answered(answers, asked).flat()
 }
 
 async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<Piece[]> {

@@ -58,6 +58,7 @@ beforeEach(async () => {
   server.get('/news', { config: { access: ['user', 'vendor'] } }, () => new Promise(end => scans.push(end)))
   server.get('/history', { config: { ...ofUsers, isScan: true } }, () => new Promise(end => scans.push(end)))
   server.get('/books', { config: { isScan: true } }, () => new Promise(end => scans.push(end)))
+  server.get('/accounts', { config: { isScan: true } }, () => ({}))
   server.post('/slow', { config: ofUsers, bodyLimit: bodyLimits.batch }, () => new Promise(end => scans.push(end)))
   server.post('/once', { config: ofUsers }, async () => {
     if (scans.length > 0) return {}
@@ -186,6 +187,13 @@ describe('a service', () => {
     for (const end of scans) end({})
     await answered
     expect(scans).toHaveLength(2)
+  })
+
+  it('answers its operator about something else during a long scan', async () => {
+    const books = ask(operator, 'GET', '/books', undefined, 30_000)
+    await until(() => scans.length === 1)
+    await ask(operator, 'GET', '/accounts', undefined, 10_000).finally(() => scans[0]!({}))
+    await books
   })
 
   it('scans for copies of a request once at a time, and does not have its signer wait for them', async () => {

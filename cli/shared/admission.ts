@@ -214,7 +214,9 @@ export class Admission {
   /** Runs a scan after the caller's earlier ones. One that nobody waits for any more is left out. */
   scan<T>(request: FastifyRequest, run: () => Promise<T>): Promise<T> {
     const name = nameOf(request)
-    return this.#scans.run(name, async () => {
+    // the books may take minutes, and their operator must be able to ask for the status or an account meanwhile
+    const isOperator = request.caller !== undefined && !request.isCopy && this.#isSelf(request.caller)
+    return this.#scans.run(isOperator ? `${name} ${request.routeOptions.url}` : name, async () => {
       if (request.raw.socket.destroyed) throw hungUp()
       await this.#turn(request, 0)
       this.#stopwatch.stop()

@@ -11,6 +11,8 @@ import { hasCode, isSigned, type PartyName, type Replier, signRequest, verifyRep
 
 /** How long a service may take to answer a request, in milliseconds. */
 const answerTimeoutMs = 120_000
+/** The same if its operator has it read or copy a whole store, which takes about a minute for a million purchases. */
+export const wholeStoreMs = 3_600_000
 /** How long a command waits for a party that it can do without, in milliseconds. */
 export const silentMs = 5_000
 /** Longest bodies of replies, in bytes. */

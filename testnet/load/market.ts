@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { openAuditorHome } from '../../cli/auditor/home.ts'
+import { allBlocks } from '../../cli/auditor/operations.ts'
 import type { Reconciled } from '../../cli/auditor/reconcile.ts'
 import { type StatementOfJson, wholeStatement } from '../../cli/bank/json.ts'
 import { identityOf } from '../../cli/shared/actor-home.ts'
@@ -30,6 +31,10 @@ export type Operator = ReturnType<typeof ownService>
 /** Returns all entries of the account of a key, given in hex. */
 export const statementAt = (bank: Operator, key: string): Promise<StatementOfJson> =>
   wholeStatement(after => bank('GET', `/statement/${key}?after=${after}`))
+
+/** Returns all token blocks of an auditor. */
+export const blocksAt = <Row>(auditor: Operator): Promise<Row[]> =>
+  allBlocks(after => auditor<Row[]>('GET', `/blocks?after=${after}`))
 
 export interface Market {
   readonly files: NetworkFiles

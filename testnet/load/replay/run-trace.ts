@@ -8,7 +8,7 @@ import type { Progress } from '../../network/network.ts'
 import { environment } from '../../shared/environment.ts'
 import { askProgram, type ProgramResult, runProgram } from '../../shared/run-program.ts'
 import { closeAll } from '../customers.ts'
-import { type Market, reconcile } from '../market.ts'
+import { blocksAt, type Market, reconcile } from '../market.ts'
 import type { Customer } from '../shop.ts'
 import type { Purchase } from '../trace/trace.ts'
 import { outcomesCsv } from './outcomes.ts'
@@ -69,7 +69,7 @@ function progressOf(total: number, progress: Progress): (done: number) => void {
 }
 
 const decidedBlocks = async ({ auditor }: Market): Promise<DecidedBlock[]> =>
-  (await auditor<DecidedBlock[]>('GET', '/blocks')).filter(({ state }) => state === 'decided')
+  (await blocksAt<DecidedBlock>(auditor)).filter(({ state }) => state === 'decided')
 
 /** Runs a trace through a network whose services answer. */
 export async function runTrace(
