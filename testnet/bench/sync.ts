@@ -84,10 +84,12 @@ export function benchSyncLive(
     await load.pass(seconds, signal)
     const { run } = await restartActor(absent, undefined, signal)
     const [missed, start, limit] = [height, performance.now(), deadline(limitSeconds * 1_000, signal)]
-    await reachHeight(run.http, () => height, limit).catch(error => {
+    const level = reachHeight(run.http, () => height, limit).catch(error => {
       if (signal.aborted || !limit.aborted) throw error
       throw new MupibError('timeout', `${absent.name} has not caught up within ${limitSeconds} s`)
     })
+    if (await Promise.race([level, load.ended.then(() => true)]))
+      throw new MupibError('timeout', `${absent.name} has not caught up while there were blocks to submit`)
     const value = rounded((performance.now() - start) / 1_000)
     const detail = `${missed} blocks behind, ${height - missed} more meanwhile`
     await load.stop(signal)
