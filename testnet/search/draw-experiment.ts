@@ -61,7 +61,8 @@ export function drawExperiment(seed: number): Manifest {
       auditors,
       byzantine: isLying ? Object.fromEntries(heavy.map(name => [name, drawAdversary(random)])) : {},
       ...drawLinks(random, kind),
-      ...(kind.isExpiring ? { tokenLife: '6s' } : {}),
+      // a wallet pays only with tokens that outlive the deadline
+      ...(kind.isExpiring ? { tokenLife: kind.isSlow ? '30s' : '6s' } : {}),
     },
     load: { ...drawLoad(random, kind), ...(kind.hasChannels ? { channels: drawChannels(random, seed) } : {}) },
     phases: { warmUp: '500ms', faults: asText(faultsMs), settle: '300ms', rest: '3s' },
