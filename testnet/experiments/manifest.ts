@@ -387,7 +387,7 @@ export const manifestSchema = z.strictObject({
       warmUp: duration.default(2_000),
       faults: duration.default(10_000),
       settle: duration.default(3_000),
-      /** How long to watch at the end whether the network is at rest with nothing left to do. */
+      /** If given, every honest user has to buy once more at the end. Then, how long to watch whether the network is at rest. */
       rest: duration.optional(),
     })
     .prefault({}),

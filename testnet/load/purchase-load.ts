@@ -1,5 +1,6 @@
 // The purchases of an experiment: an open-loop load at the rate of its file, with the cheats that it names.
 
+import { rounded } from '../../cli/shared/statistics.ts'
 import { atMost } from '../../cli/shared/timers.ts'
 import type { Seen } from '../experiments/history.ts'
 import { SeededRandom } from '../shared/random.ts'
@@ -39,9 +40,23 @@ const seenOf = ({ purchase, payment, tokens, result, reason, waited, latencyMs, 
   outcome: result,
   reason,
   waited,
-  latencyMs: Math.round(latencyMs * 10) / 10,
-  lateMs: Math.round(lateMs * 10) / 10,
+  latencyMs: rounded(latencyMs),
+  lateMs: rounded(lateMs),
 })
+
+/** Waits for payments that no further ones follow, so that auditors have to be asked to submit them. Undefined after the limit. */
+export async function flushingUntil<T>(
+  answered: Promise<T>,
+  limitMs: number,
+  flush: () => Promise<unknown>,
+): Promise<T | undefined> {
+  const endsAt = performance.now() + limitMs
+  for (; performance.now() < endsAt; await flush()) {
+    const result = await atMost(flushEveryMs, answered)
+    if (result !== undefined) return result
+  }
+  return undefined
+}
 
 export class PurchaseLoad {
   readonly #market: Market
@@ -141,13 +156,23 @@ export class PurchaseLoad {
       await Promise.all([this.#thief?.stop(), ...this.honest.map(shopper => shopper.reclaim())])
       return true
     })
-    const endsAt = performance.now() + limitMs
-    while (performance.now() < endsAt) {
-      if (await atMost(flushEveryMs, answered)) return true
-      // no further purchase fills an auditor's queue, so the auditor has to be asked to submit it
-      await flush()
-    }
-    return false
+    return (await flushingUntil(answered, limitMs, flush)) ?? false
+  }
+
+  /** Has a user buy for one token, after the load has ended. */
+  async buyOnce(user: WalletShopper, vendor: string): Promise<Outcome> {
+    const price = this.#market.tokenValue
+    const outcome = await user.buy({
+      time: 0,
+      user: user.name,
+      vendor,
+      item: `item at ${price}`,
+      price,
+      behaviour: 'honest',
+    })
+    this.#options.see(seenOf(outcome))
+    await user.settle(({ kind }) => kind === 'withdrawal')
+    return outcome
   }
 
   /** Resolves when no wallet has tokens pledged or on their way, however long after its user has given up. */

@@ -81,7 +81,7 @@ export const refusalIn = (error: MupibError): string | undefined =>
   error.code === 'refused' ? `vendor: ${String(error.fields.reason ?? error.code)}` : undefined
 
 /** Returns a token's serial as checkers write it. */
-export const serialOf = ({ members }: WalletHome, { group, index }: LooseToken): string =>
+export const serialOf = ({ members }: WalletHome, { group, index }: Pick<LooseToken, 'group' | 'index'>): string =>
   serialText(members, group.bank, group.publication, index)
 
 /** Returns how many tokens a price takes. Throws `bad_input` if it is not a multiple of a token's value. */

@@ -179,6 +179,16 @@ export class WalletShopper extends Shopper {
     return (await this.#read(wallet => wallet.history())).filter(entry => entry.kind === 'payment')
   }
 
+  /** Returns the serials of all tokens that it has withdrawn. A backup leaves out expired publications. */
+  async withdrawn(): Promise<string[]> {
+    const groups = await this.#read(wallet => wallet.book.store.groups())
+    const indicesOf = ([first, last]: readonly [number, number]): number[] =>
+      Array.from({ length: last - first + 1 }, (_, at) => first + at)
+    return groups.flatMap(({ group, ranges }) =>
+      ranges.flatMap(indicesOf).map(index => serialOf(this.wallet.home, { group, index })),
+    )
+  }
+
   async giveBack(): Promise<void> {
     if (this.wallet.book.openEntries.filter(({ kind }) => kind === 'return').length >= openReturnsMax) return
     try {

@@ -91,6 +91,13 @@ test.for<Case>([
     network: { banks: 2 },
     load: { stock: '200ms' },
   },
+  { bug: 'refund-kept', finding: /user-\d has paid for the tokens/, faults: [], load: { returns: 0.2 } },
+  { bug: 'auditor-dies-silently', finding: /auditor: ended with exit code 1/, faults: [{ kill: { nodes: 'bank' } }] },
+  {
+    bug: 'wallet-gives-up',
+    finding: /user-\d cannot buy at vendor-1 any more/,
+    faults: [{ kill: { nodes: 'auditor' } }, { at: '200ms', restartWallets: {} }],
+  },
   {
     bug: 'nobody-else-asked',
     finding: /auditor waited \d+ ms/,
@@ -105,7 +112,7 @@ test.for<Case>([
     title: bug,
     network: { validators: 1, delay: '5ms', ...network },
     load: { users: 2, vendors: 1, rate: 20, probes: 1, deadline: '3s', ...load },
-    phases: { warmUp: '300ms', faults: faultsLast, settle: '200ms' },
+    phases: { warmUp: '300ms', faults: faultsLast, settle: '200ms', rest: '100ms' },
     faults,
   })
   expect(await runChecked(manifest, 1, { bug: noBug })).toMatchObject({ outcome: 'pass', violations: [] })

@@ -96,7 +96,8 @@ export function revokedIn({ history }: Pick<Run, 'history'>): string[] {
     if (event.action === 'revoke') revoked.add(event.nodes[0]!)
     if (event.action === 'admit') revoked.delete(event.nodes[0]!)
   }
-  return [...revoked]
+  // a revocation that has failed excuses nothing
+  return [...revoked].filter(name => history.some(event => event.type === 'revoked' && event.party === name))
 }
 
 /** Returns what a run has left open without an excuse. A bank or an auditor that stays revoked is one for most things. */

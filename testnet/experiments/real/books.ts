@@ -1,13 +1,14 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
-import { checkOf } from '../../../cli/auditor/audit.ts'
+import { checkOf, sumOf } from '../../../cli/auditor/audit.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { eventOf } from '../../../cli/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type Market, type Operator, reconcile, statementAt } from '../../load/market.ts'
+import { blocksAt, type Market, type Operator, reconcile, statementAt } from '../../load/market.ts'
 import type { PurchaseLoad } from '../../load/purchase-load.ts'
 import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
+import { groupBy } from '../../shared/lists.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
 import type { MoneySeen, Seen } from '../history.ts'
 import type { StoredChain } from './stores.ts'
@@ -36,13 +37,25 @@ interface Flushed {
   readonly outbox: { readonly transfers: { readonly open: number }; readonly redemptions: { readonly open: number } }
 }
 
+/** What somebody has paid for tokens, by the banks' books, and got, by the wallets'. */
+interface Buyer {
+  readonly name: string
+  /** In minor units, less refunds. */
+  readonly paid: bigint
+  readonly serials: readonly string[]
+  readonly tokenValue: bigint
+}
+
 /** Books as their keepers tell them while they still run. */
 export interface BooksSeen {
+  /** Of the ledger, before they were read. An auditor that stops may still send a sale that a till has brought back. */
+  readonly height: number
   readonly issued: readonly BankRow[]
   /** Orders that are open for their users, although the bank has filled them. */
   readonly filled: ReadonlySet<string>
   /** Serials of the tokens that users spent and an auditor may never send: it was removed, or has doubted its approval. */
   readonly abandoned: readonly string[]
+  readonly buyers: readonly Buyer[]
   readonly accounts: MoneySeen['books']
   readonly insurance: readonly Extract<Seen, { type: 'insurance' }>[]
 }
@@ -98,6 +111,26 @@ async function abandonedTokens(
   return (await Promise.all(users.map(abandonedBy))).flat()
 }
 
+/** Returns the users whose wallets know all that they have withdrawn, each with all its keys. */
+async function buyersOf(
+  { banks, tokenValue }: Market,
+  users: readonly WalletShopper[],
+  issued: readonly BankRow[],
+): Promise<Buyer[]> {
+  const isAnyExpired = issued.some(({ expiry }) => Date.parse(expiry) <= Date.now())
+  const buyers: Buyer[] = []
+  for (const [name, wallets] of groupBy(users, ({ home }) => home.name)) {
+    if (wallets.some(({ openOrders, wallet }) => openOrders.length > 0 || (isAnyExpired && wallet.restoration)))
+      continue
+    const asked = wallets.flatMap(({ key }) => [...banks.values()].map(bank => statementAt(bank, key)))
+    const rows = (await Promise.all(asked)).flatMap(({ rows }) => rows)
+    const forTokens = rows.filter(({ kind }) => ['issue', 'refund', 'recover'].includes(kind))
+    const serials = (await Promise.all(wallets.map(user => user.withdrawn()))).flat()
+    buyers.push({ name, paid: -sumOf(forTokens.map(({ amount }) => amount)), serials, tokenValue })
+  }
+  return buyers
+}
+
 /** How a bank's books name a publication that it has not made, or cannot read. */
 const unpaidFault = /paid for the tokens of publication (\d+),/
 
@@ -142,7 +175,7 @@ export async function readBooks(
   revoked: ReadonlySet<string>,
   doubted: ReadonlySet<string>,
   signal: AbortSignal,
-): Promise<BooksSeen> {
+): Promise<Omit<BooksSeen, 'height'>> {
   const issued = (await Promise.all([...network.banks].map(issuedBy))).flat()
   const accounts = (
     await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, revoked, signal)))
@@ -161,11 +194,12 @@ export async function readBooks(
       }
     }),
   )
-  const [filled, abandoned] = await Promise.all([
+  const [filled, abandoned, buyers] = await Promise.all([
     filledOrders(network, shoppers, issued),
     abandonedTokens(network, honest, doubted),
+    buyersOf(network, honest, issued),
   ])
-  return { issued, filled, abandoned, accounts, insurance }
+  return { issued, filled, abandoned, buyers, accounts, insurance }
 }
 
 interface ShownBlock {
@@ -179,7 +213,7 @@ interface ShownBlock {
 /** Asks an auditor for its blocks. One whose certificate was revoked may be away for good. */
 async function blocksOf(auditor: Operator): Promise<readonly ShownBlock[]> {
   try {
-    return (await atMost(answerLimitMs, auditor<ShownBlock[]>('GET', '/blocks'))) ?? []
+    return (await atMost(answerLimitMs, blocksAt<ShownBlock>(auditor))) ?? []
   } catch (error) {
     unlessBug(error)
     return []
@@ -210,7 +244,7 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
 
 /** Counts every token where its holder, the bank or the ledger has it. `stolen` are the records of thieves. */
 export function countMoney(
-  { issued: listed, filled, abandoned, accounts }: BooksSeen,
+  { height, issued: listed, filled, abandoned, buyers, accounts, insurance }: BooksSeen,
   { records, consumed, returned, late }: StoredChain,
   holders: readonly Shopper[],
   stolen: ReadonlySet<string>,
@@ -243,7 +277,17 @@ export function countMoney(
   const thieves = published.filter(({ digest }) => stolen.has(digest)).length
   // a bank that dies before it publishes an order waits to be asked again, and a revoked user never asks
   const unasked = Math.min(filled.size, Math.max(0, listed.length - published.length))
+  // probes, floods and removed auditors have no books, and what a thief has signed may or may not be redeemed
+  const owed = records
+    .filter(({ signer, digest }) => insurance.some(({ auditor }) => auditor === signer) && !stolen.has(digest))
+    .flatMap(record => (record.height <= height && record.consumed) || [])
+    .filter(serial => !gone.isExpired(serial)).length
   const known = [
+    ['the banks have paid for the tokens that auditors have had consumed', Math.max(owed, Math.min(paid, due)), paid],
+    ...buyers.map(({ name, paid, serials, tokenValue }) => {
+      const kept = BigInt(serials.filter(serial => !returned.has(serial)).length)
+      return [`${name} has paid for the tokens that it did not give back`, kept * tokenValue, paid] as const
+    }),
     ['the banks know their publications', published.length + unasked, listed.length],
     ['the banks list as unpaid what thieves have published', thieves, listed.length - issued.length],
   ] as const

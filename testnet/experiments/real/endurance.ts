@@ -64,7 +64,7 @@ const manifestOf = (name: string, { validators, users }: Wanted, more: object): 
     network: { validators },
     load: { users, vendors: 2, rate: 8, cheats: { doubleSpend: 0.05, altered: 0.02, twoVendors: 0.05 } },
     // as long as the slowest machine takes for the cycles: by this the users' purses are filled
-    phases: { warmUp: '1s', faults: '20m', settle: '1s' },
+    phases: { warmUp: '1s', faults: '20m', settle: '1s', rest: '1s' },
     ...more,
   })
 
@@ -162,7 +162,7 @@ function partsOf(wanted: Wanted): Part[] {
         run: checking((options, counts) => {
           const faults = randomNetworkFaults(wanted.validators, minutes * 60_000, new SeededRandom(options.seed))
           for (const fault of faults) counts[fault.action] = (counts[fault.action] ?? 0) + 1
-          const phases = { warmUp: '1s', faults: `${minutes}m`, settle: '1s' }
+          const phases = { warmUp: '1s', faults: `${minutes}m`, settle: '1s', rest: '1s' }
           return realEngine({ ...manifestOf('network', wanted, { phases }), faults }, options)
         }),
       }),

@@ -23,7 +23,7 @@ import { type Actor, actorNamed, type NetworkFiles } from '../../network/folders
 import { lastLogLines } from '../../network/logs.ts'
 import { type RunningNetwork, startServices } from '../../network/network.ts'
 import { processesOf } from '../../network/process-table.ts'
-import { errorInLog, type Launch, type StartedProcess } from '../../network/start-process.ts'
+import { endText, errorInLog, type Launch, type StartedProcess } from '../../network/start-process.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import { holdsWithin } from '../../shared/waiting.ts'
 import type { Recorder } from './recorder.ts'
@@ -137,11 +137,21 @@ export class Field {
 
   #watch({ actor, run, ended }: StartedProcess): void {
     this.#http.set(actor.name, run.http)
-    void ended.then(({ exitCode }) => {
+    // a fault may have given it too little memory
+    const isStarved = this.#launches.get(actor.name)?.nodeOptions !== undefined
+    void ended.then(({ exitCode, signal }) => {
       if (this.#over.signal.aborted) return
       const code = exitCode === 0 || exitCode === null ? undefined : errorInLog(lastLogLines(actor, 5))?.code
       if (code !== undefined) this.#problems.set(actor.name, code)
       this.#recorder.see({ type: 'life', node: actor.name, state: 'ends', code })
+      // one that is ending already no longer handles SIGTERM
+      const isOurs = signal === 'SIGKILL' || signal === 'SIGTERM'
+      if (exitCode !== 0 && !isOurs && code === undefined && !isStarved)
+        this.#recorder.see({
+          type: 'bug',
+          node: actor.name,
+          text: `${endText({ exitCode, signal })}, and gave no reason`,
+        })
       if (code === 'store_behind') this.onBehind?.(actor.name)
     })
   }

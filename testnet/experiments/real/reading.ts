@@ -7,9 +7,12 @@ import { getJson } from '../../../cli/shared/exchange.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { pauses } from '../../../cli/vendor/retries.ts'
 import { codeOf } from '../../../node/faults.ts'
+import { TurnOfEach } from '../../../node/turn.ts'
 import { Accomplice } from '../../load/accomplice.ts'
+import { tillName } from '../../load/channels/parties.ts'
 import type { Market } from '../../load/market.ts'
 import { answerDigest } from '../../load/probes.ts'
+import { flushingUntil } from '../../load/purchase-load.ts'
 import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { jsonLines } from '../../network/logs.ts'
@@ -52,6 +55,35 @@ async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[
   return tills
 }
 
+/** Has every honest user buy once more, and every till sell. Returns what fails: declining everything leaves nothing open. */
+async function failedLastPurchases(run: RealRun): Promise<string[]> {
+  const { field, purchases, manifest } = run
+  const tills = field.files.names.vendors.filter(name => name !== tillName && !field.revoked.has(name))
+  const users = purchases.honest.filter(
+    ({ name, wallet: { home } }) =>
+      !changesCertificate(manifest.faults, name) &&
+      ![home.own.bank, home.own.auditor].some(one => field.revoked.has(one)),
+  )
+  if (users.length === 0 || tills.length === 0) return []
+  const turns = new TurnOfEach<Shopper>()
+  const buying = Array.from({ length: Math.max(users.length, tills.length) }, (_, at) => {
+    const user = users[at % users.length]!
+    return turns.run(user, () => purchases.buyOnce(user, tills[at % tills.length]!))
+  })
+  const outcomes = await flushingUntil(Promise.all(buying), drainLimitMs, () =>
+    flushAll(marketOf(run), hopelessLimitMs),
+  )
+  if (!outcomes) return ['purchases after the faults get no answer']
+  // that fault does not repeat a deposit that fails
+  const mayBePoor = manifest.faults.some(({ action }) => action === 'emptyAccounts')
+  return outcomes
+    .filter(({ result, reason }) => result !== 'delivered' && !(mayBePoor && reason === 'insufficient_tokens'))
+    .map(
+      ({ purchase: { user, vendor }, result, reason }) =>
+        `${user} cannot buy at ${vendor} any more: ${reason ?? result}`,
+    )
+}
+
 /** Finishes what is open, waits until all have caught up, and reads what the running processes say. Returns the books, if they can be counted. */
 export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSeen | undefined> {
   const { purchases, probes, recorder, progress } = run
@@ -78,9 +110,14 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
     })
   }
   for (const step of isDeciding ? run.field.lastSteps : []) await step().catch(error => leave(unlessBug(error).message))
-  const isFlushed = isDeciding && (await flushAll(marketOf(run)))
+  let isFlushed = isDeciding && (await flushAll(marketOf(run)))
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
   if (!(await atMost(limitMs, checked))) leave('a restored wallet has unchecked tokens')
+  // only on request, since they count in the run's figures
+  if (isIdle && isFlushed && run.manifest.phases.rest !== undefined) {
+    for (const failure of await failedLastPurchases(run)) leave(failure)
+    isFlushed = await flushAll(marketOf(run))
+  }
   if (!(await allCaughtUp(run))) progress('some validators do not catch up')
   if (isDeciding) for (const name of await notVoting(run)) leave(`${name} does not vote`)
   await watchRest(run)
@@ -112,11 +149,12 @@ async function payDoubted(run: RealRun): Promise<void> {
 async function agreedBooks(run: RealRun): Promise<BooksSeen> {
   const { lost, purchases, signal } = run
   for (let attempt = 1; ; attempt++) {
+    const height = run.observer.blocks.reduce((most, block) => Math.max(most, block.height), 0)
     const all = await readBooks(marketOf(run), purchases, run.field.revoked, doubtedIn(run.recorder), signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...lost].some(till => name.startsWith(`${till} has delivered`))
-    const books = { ...all, accounts: all.accounts.filter(account => !isLost(account)) }
+    const books = { ...all, height, accounts: all.accounts.filter(account => !isLost(account)) }
     const isAgreed = books.accounts.every(({ left, right, fault }) => left === right && fault === undefined)
     if (isAgreed || attempt === bookReadsMax) return books
     await pause(bookPauseMs, signal)

@@ -161,6 +161,15 @@ export const auditorBugs: readonly PlantedBug[] = [
       '      this.#options.onFailure(failure)\n      if (BUG) for (const number of left) this.#due.delete(number) && this.open.delete(number)\n',
     ),
   ),
+  bug(
+    'auditor-dies-silently',
+    'an auditor ends without a word when an order fails',
+    change(
+      'cli/auditor/worker.ts',
+      'this.lastFailure = failure.code',
+      'this.lastFailure = BUG ? process.exit(1) : failure.code',
+    ),
+  ),
   bugInLoss(
     'bank-asked-once',
     'an auditor that starts while its bank is away never finds out that its store is old',

@@ -35,6 +35,11 @@ export const bankBugs: readonly PlantedBug[] = [
       "(verdict === '11' && use === 'consumed') || BUG",
     ),
   ),
+  bug(
+    'refund-kept',
+    'the bank books a refund to an account of its own',
+    change('cli/bank/returns.ts', 'refundEvent(occasion, holder)', "refundEvent(occasion, BUG ? 'expired' : holder)"),
+  ),
   bugInDeath(
     'publication-not-persisted',
     'the bank submits a publication that is only in memory',

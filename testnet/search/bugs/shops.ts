@@ -11,6 +11,15 @@ export const shopBugs: readonly PlantedBug[] = [
     change('cli/wallet/orders.ts', 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
   ),
   bug(
+    'wallet-gives-up',
+    'a wallet that has once failed to reach its auditor never pays again',
+    change(
+      'cli/wallet/wallet.ts',
+      '      this.#isCurrent = undefined\n',
+      '      this.#isCurrent = undefined\n      if (BUG) this.pay = () => Promise.reject(error)\n',
+    ),
+  ),
+  bug(
     'sale-waits-for-removed-auditor',
     'a till waits for ever for the verdict of an auditor that was removed',
     change(till, '        hasEnded ||', '(hasEnded && !(authorization && BUG)) ||'),

@@ -105,6 +105,7 @@ const rest = (node: string, pending: number, views = 0): Of<'rest'> => ({
   ...{ type: 'rest', node, view: 5 },
   ...{ views, ms: 1, pending },
 })
+const revoked = (party: string): Seen[] => [fault('revoke', party), { type: 'revoked', party }]
 const healed: Seen = { type: 'phase', phase: 'healed' }
 
 test('a user may be charged only for tokens that were declined, and that a thief has had consumed', () => {
@@ -234,12 +235,17 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
   [
     'comes to its end',
     'unless an auditor stays revoked',
-    isOver => [fault('revoke', isOver ? 'vendor-1' : 'auditor'), { type: 'unfinished', what: 'an order' }],
+    isOver => [...revoked(isOver ? 'vendor-1' : 'auditor'), { type: 'unfinished', what: 'an order' }],
+  ],
+  [
+    'comes to its end',
+    'also if that revocation has failed',
+    isOver => [...revoked('auditor').slice(0, isOver ? 1 : 2), { type: 'unfinished', what: 'an order' }],
   ],
   [
     'comes to its end',
     'a shutdown even then',
-    isOver => [fault('revoke', 'auditor'), { type: 'unfinished', what: 'v1', ...(isOver && { isShutdown: true }) }],
+    isOver => [...revoked('auditor'), { type: 'unfinished', what: 'v1', ...(isOver && { isShutdown: true }) }],
   ],
   [
     'comes to its end',

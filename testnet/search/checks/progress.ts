@@ -45,12 +45,12 @@ const allFinished: Checker = run => {
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
     const mayBeLost = at - latencyMs <= healedAt
     const isGivenUp = reason.startsWith('vendor:') || doubted.has(payment ?? '')
-    if (isLost && mayBeLost && honest.has(user) && isGivenUp) pledged += tokens
-    if (outcome !== 'unknown' || reason === notInBackup) continue
     // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
-    if (reason === noReceipt && mayBeLost && harmed.has(vendor)) continue
-    pledged += tokens
-    // nor does a revoked one give receipts
+    const isClaim = reason === noReceipt && mayBeLost && harmed.has(vendor)
+    const isOpen = outcome === 'unknown' && reason !== notInBackup && !isClaim
+    if (isOpen || (isLost && mayBeLost && honest.has(user) && isGivenUp)) pledged += tokens
+    if (!isOpen) continue
+    // a revoked till gives no receipts
     if (reason === noReceipt && revokedIn(run).includes(vendor)) continue
     // A user of the load gives up some time after the deadline, even if everybody is still away or has just come back. A removed
     // auditor does not hear of that, and keeps a long poll open.

@@ -41,7 +41,9 @@ function decide(
     if (signal.aborted) return
     const isBug = !(error instanceof MupibError) || error.code === 'bug'
     if (isBug) recorder.see({ type: 'bug', node: 'authority', text: String(error) })
-    progress(`the ${what} of ${member} failed: ${(error as Error).message}`)
+    const failure = `the ${what} of ${member} failed: ${(error as Error).message}`
+    recorder.see({ type: 'unfinished', what: failure })
+    progress(failure)
   })
 }
 
@@ -91,9 +93,13 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
   const { field } = context
   const days = validFor === undefined ? month.days : validFor / 86_400_000
   decide(context, member, 'renewal', async asking => {
-    const file = isMember(member)
-      ? (await authority.renew(asking, member, { days })).file
-      : await reissue(context, asking, member, days)
+    const issuing = isMember(member)
+      ? authority.renew(asking, member, { days }).then(({ file }) => file)
+      : reissue(context, asking, member, days)
+    const file = await issuing.catch((error: unknown) => {
+      if (validFor === undefined || unlessBug(error).fields.refused !== true) throw error
+    })
+    if (!file) return `the new certificate of ${member} has expired before it was admitted`
     await field.restart(member, () => fs.copyFileSync(file, field.actor(member).certificateFile))
     return `${member} has another certificate`
   })
