@@ -151,7 +151,15 @@ export class Counterparties {
     const isFresh = known && performance.now() - known.heardAt <= offerMs
     const [heard] = await Promise.all([isFresh ? known : this.#askOffer(url, named), this.#news.refresh()])
     // after the news, which may revoke it
-    const { name } = this.#checks.check(heard.certificate, ['vendor'], Date.now())
+    try {
+      this.#checks.check(heard.certificate, ['vendor'], Date.now())
+    } catch (error) {
+      if (!isFresh) throw error
+      // the vendor may have another one by now
+      this.forgetOffer(url)
+      return this.offer(vendor)
+    }
+    const { name } = heard.vendor
     if (named !== undefined && named !== name)
       throw new MupibError('bad_signature', `${url} is the vendor ${name}, not ${named}`)
     if (address !== undefined) await this.#checkListed(name, address)

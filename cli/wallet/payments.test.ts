@@ -11,6 +11,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { sodium } from '../../proto/sodium.ts'
 import type { Auditor } from '../auditor/auditor.ts'
+import { CertificateChecks } from '../shared/identity.ts'
 import { atMost } from '../shared/timers.ts'
 import { openAccount } from '../testing/bank.ts'
 import { restoreCopy, userKey } from '../testing/homes.ts'
@@ -516,4 +517,21 @@ describe('a restored wallet', () => {
     expect(restored.balance()).toMatchObject({ tokens: 4, unchecked: 2, totals: { lost: 4 } })
     expect((await restored.pay(newspaper('kiosk', 4n))).entry.state).toBe('delivered')
   })
+})
+
+it('a wallet asks for an offer again if the certificate of the one that it remembers has ended', async () => {
+  const { world } = await setUp(10)
+  await world.till('kiosk')
+  const wallet = await world.wallet('alice', 2)
+  await wallet.withdraw(2)
+  await wallet.pay(newspaper('kiosk', 1n))
+  const { check } = CertificateChecks.prototype
+  const ended = vi.spyOn(CertificateChecks.prototype, 'check')
+  onTestFinished(() => ended.mockRestore())
+  ended.mockImplementation(function (this: CertificateChecks, der, roles, now) {
+    if (String(roles) !== 'vendor') return check.call(this, der, roles, now)
+    ended.mockRestore()
+    throw new MupibError('certificate_dead', 'it has expired')
+  })
+  expect((await wallet.pay(newspaper('kiosk', 1n))).entry.state).toBe('delivered')
 })
