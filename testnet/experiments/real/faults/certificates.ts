@@ -121,9 +121,10 @@ async function replaceKey({ field, random, signal }: FaultContext, asking: Askin
   await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, ...month })
   if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
   else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), signal)
-  field.revoked.delete(name)
   if (kind === 'vendor') field.newAccounts.add(field.actor(name))
   await field.restart(name, () => {
+    // only now: another fault may have started it with the old key meanwhile, and must not wait long for that
+    field.revoked.delete(name)
     if (kind === 'bank') keepFormerKey(field.actor(name), `${path.basename(out)}.json`)
     for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
   })
