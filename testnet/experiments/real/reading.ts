@@ -74,10 +74,8 @@ async function failedLastPurchases(run: RealRun): Promise<string[]> {
     flushAll(marketOf(run), hopelessLimitMs),
   )
   if (!outcomes) return ['purchases after the faults get no answer']
-  // that fault does not repeat a deposit that fails
-  const mayBePoor = manifest.faults.some(({ action }) => action === 'emptyAccounts')
   return outcomes
-    .filter(({ result, reason }) => result !== 'delivered' && !(mayBePoor && reason === 'insufficient_tokens'))
+    .filter(({ result }) => result !== 'delivered')
     .map(
       ({ purchase: { user, vendor }, result, reason }) =>
         `${user} cannot buy at ${vendor} any more: ${reason ?? result}`,

@@ -97,7 +97,7 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
       ? authority.renew(asking, member, { days }).then(({ file }) => file)
       : reissue(context, asking, member, days)
     const file = await issuing.catch((error: unknown) => {
-      if (validFor === undefined || unlessBug(error).fields.refused !== true) throw error
+      if (validFor === undefined || unlessBug(error).code !== 'times') throw error
     })
     if (!file) return `the new certificate of ${member} has expired before it was admitted`
     await field.restart(member, () => fs.copyFileSync(file, field.actor(member).certificateFile))

@@ -71,17 +71,20 @@ export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder
  * The operator debits what honest users have at their banks, so that their orders are refused, and deposits it again when
  * the fault ends. A call that fails is not repeated: the rules have to hold with any balance.
  */
-export const emptyAccounts: Begin<'emptyAccounts'> = async ({ purchases: { honest }, market, random }) => {
+export const emptyAccounts: Begin<'emptyAccounts'> = async ({ field, purchases: { honest }, market, random }) => {
   const empty = async ({ key: account, wallet }: WalletShopper) => {
     const bank = market.banks.get(wallet.home.own.bank)!
     const { balance } = (await statementAt(bank, account)).account
     const cash = { account, amount: balance, reference: `emptied ${random.word()}` }
+    const refill = async (): Promise<void> => void (await bank('POST', '/deposits', cash).catch(unlessBug))
+    // the bank may be away when the fault ends, and it books a reference only once
+    field.lastSteps.push(refill)
     await bank('POST', '/debits', cash)
-    return () => bank('POST', '/deposits', cash)
+    return refill
   }
   const emptied = honest.map(user => empty(user).catch(error => void unlessBug(error)))
   const refills = (await Promise.all(emptied)).filter(refill => refill !== undefined)
-  const end = async (): Promise<void> => void (await Promise.all(refills.map(refill => refill().catch(unlessBug))))
+  const end = async (): Promise<void> => void (await Promise.all(refills.map(refill => refill())))
   return {
     nodes: honest.map(({ name }) => name),
     text: `accounts of users are emptied: ${refills.length} of ${honest.length}`,
