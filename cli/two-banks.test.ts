@@ -9,16 +9,14 @@ import { certificateToPem } from '../proto/certificates.ts'
 import { MupibError } from '../proto/errors.ts'
 import { keyOf } from '../proto/testing/fixtures.ts'
 import type { Auditor } from './auditor/auditor.ts'
-import { reconcile } from './auditor/reconcile.ts'
 import type { Bank } from './bank/bank.ts'
 import { closeChannel, openChannel, payChannel } from './channel/operations.ts'
 import { identityOf, type PartyHome } from './shared/actor-home.ts'
 import { writeKeyFile } from './shared/files.ts'
 import { CertificateChecks } from './shared/identity.ts'
 import { MemberNews } from './shared/member-news.ts'
-import type { Output } from './shared/output.ts'
 import { createServer } from './shared/server.ts'
-import { auditBooks } from './testing/audit.ts'
+import { auditBooks, reconcileBooks } from './testing/audit.ts'
 import { endMember, identify, openAccount } from './testing/bank.ts'
 import { keepCopy, restoreCopy, userKey, writeHome } from './testing/homes.ts'
 import { run } from './testing/in-process.ts'
@@ -229,7 +227,7 @@ describe('an auditor that accepts both banks', () => {
     }
     await auditor.flush()
     await till.stop()
-    const { holds, checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor))
+    const { holds, checks } = await reconcileBooks(auditor)
     expect([holds, checks.filter(check => !check.holds)]).toEqual([true, []])
   })
 

@@ -38,16 +38,19 @@ export interface RedeemedRow {
 }
 
 /** What a bank has paid under a revoked key, although no settlement orders it. */
-interface StrayRow extends TransferAt {
+export interface StrayRow extends TransferAt {
   readonly amount: string
 }
 
-export interface Audit {
-  readonly auditor: { readonly name: string }
-  readonly checks: readonly Check[]
+/** What is compared with the books of others. */
+export interface AuditRows {
   readonly settlements: readonly SettledRow[]
   readonly strays: readonly StrayRow[]
   readonly redemptions: readonly RedeemedRow[]
+}
+
+export interface Audit {
+  readonly checks: readonly Check[]
   /** Settled payments that no block has decided yet; their tokens are not redeemed. Worth in minor units. */
   readonly undecided: { readonly count: number; readonly amount: string }
 }
@@ -76,7 +79,7 @@ export type AuditPosition =
   | { readonly of: 'dues' }
 
 /** Its checks cover only its own rows. */
-export interface AuditPage extends Partial<Pick<Audit, 'settlements' | 'redemptions' | 'strays'>> {
+export interface AuditPage extends Partial<AuditRows> {
   readonly checks: readonly Check[]
   /** Of a page of blocks: their number, and the number and worth of the settled payments in them. */
   readonly decided?: { readonly blocks: number; readonly payments: number; readonly worth: string }
@@ -93,34 +96,39 @@ export function auditPage(auditor: Auditor, at: AuditPosition, rowsMax = auditRo
   return at.of === 'settlements' ? auditSettlements(auditor, at.after, rowsMax) : auditDues(auditor)
 }
 
-/** Compares an auditor's books with its verdicts and settlements, page by page. */
-export async function wholeAudit(name: string, pageAt: (at: AuditPosition) => Promise<AuditPage>): Promise<Audit> {
-  const pages = [await pageAt({ of: 'blocks' })]
-  for (let at = pages[0]!.next; at; at = pages.at(-1)!.next) pages.push(await pageAt(at))
+/** Compares an auditor's books with its verdicts and settlements, and hands the rows of each page to `take`. */
+export async function wholeAudit(
+  pageAt: (at: AuditPosition) => Promise<AuditPage>,
+  take: (rows: AuditRows) => void,
+): Promise<Audit> {
+  const checks: Check[] = []
+  let [count, amount] = [0, 0n]
+  for (let at: AuditPosition | undefined = { of: 'blocks' }; at; ) {
+    const page: AuditPage = await pageAt(at)
+    const { settlements = [], strays = [], redemptions = [], decided } = page
+    take({ settlements, strays, redemptions })
+    checks.push(...page.checks)
+    count += settlements.length - (decided?.payments ?? 0)
+    amount += sumOf(settlements.map(({ worth }) => worth)) - BigInt(decided?.worth ?? 0)
+    at = page.next
+  }
+  return { checks: joinChecks(checks), undecided: { count, amount: String(amount) } }
+}
+
+/** Makes one check of all that have the same name, each of which covers some of the rows. */
+export function joinChecks(parts: readonly Check[]): Check[] {
   const checks = new Map<string, Check>()
-  for (const part of pages.flatMap(page => page.checks)) {
+  for (const part of parts) {
     const earlier = checks.get(part.check)
     checks.set(part.check, earlier ? joined(earlier, part) : part)
   }
-  const settlements = pages.flatMap(page => page.settlements ?? [])
-  const decided = pages.flatMap(page => page.decided ?? [])
-  return {
-    auditor: { name },
-    checks: [...checks.values()],
-    settlements,
-    strays: pages.flatMap(page => page.strays ?? []),
-    redemptions: pages.flatMap(page => page.redemptions ?? []),
-    undecided: {
-      count: decided.reduce((left, { payments }) => left - payments, settlements.length),
-      amount: String(sumOf(settlements.map(({ worth }) => worth)) - sumOf(decided.map(({ worth }) => worth))),
-    },
-  }
+  return [...checks.values()]
 }
 
 function joined(one: Check, other: Check): Check {
   const sum = (of: 'expected' | 'found'): bigint => BigInt(one[of]) + BigInt(other[of])
   const check = checkOf(one.check, sum('expected'), sum('found'), [...one.faults, ...other.faults])
-  // differences of two pages must not make up for each other
+  // differences of two parts must not make up for each other
   return { ...check, holds: one.holds && other.holds }
 }
 

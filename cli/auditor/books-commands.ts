@@ -73,7 +73,7 @@ export function addBooks(auditor: Command): void {
         return
       }
       const { auditIn, reconcile } = await import('./reconcile.ts')
-      const reconciled = await reconcile(output, () => auditIn(output))
+      const reconciled = await reconcile(output, take => auditIn(output, take))
       output.result(reconciled, reconciledText)
       if (reconciled.holds) return
       const { unchecked } = reconciled

@@ -1,4 +1,4 @@
-// Reads what banks and vendors have in their books about an auditor, for reconcile.ts.
+// Reads what banks and vendors have in their books about an auditor, for reconcile.ts. Amounts are in minor units.
 import { dirname, join } from 'node:path'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -14,37 +14,56 @@ import { CertificateChecks } from '../shared/identity.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import type { Output } from '../shared/output.ts'
 import { serviceNamed } from '../shared/services.ts'
-import type { Audit } from './audit.ts'
 import { openAuditorHome } from './home.ts'
+import type { Partitioned, Partitions } from './partitions.ts'
 
-/** What a bank has paid from and into the auditor's account. Amounts in minor units. */
-export interface BankBooks {
+export type BookedTransfer = Readonly<Record<'payload' | 'payee' | 'amount', string>>
+
+/** What went on to a holder has a row of its own, with a negative amount. */
+export type BookedRedemption = Readonly<Record<'record' | 'amount', string>>
+
+/** What a bank has paid from and into the auditor's account. */
+interface BankBooks {
   /** Undefined for a bank that shows only the auditor's own account. */
   readonly check?: { readonly sum: string; readonly faults: readonly string[] }
-  readonly transfers: readonly { readonly payload: string; readonly payee: string; readonly amount: string }[]
-  readonly redemptions: readonly { readonly record: string; readonly amount: string }[]
+  readonly transfers: Partitioned<BookedTransfer>
+  readonly redemptions: Partitioned<BookedRedemption>
 }
 
-export interface SaleRow {
+/** A sale through this auditor that is delivered, or else open. */
+export interface Sale {
   readonly payment: string
-  readonly auditor: string
-  readonly price: unknown
-  readonly state: string
+  readonly price: string
+  readonly isOpen: boolean
+}
+
+/** What the others say, by their names. */
+export interface OthersBooks {
+  readonly banks: ReadonlyMap<string, BankBooks>
+  readonly vendors: ReadonlyMap<string, Partitioned<Sale>>
+  readonly unchecked: readonly { readonly check: string; readonly reason: string }[]
+}
+
+/** The banks that an audit names, and its number of rows. */
+export interface Extent {
+  readonly banks: Set<string>
+  rows: number
 }
 
 /** Reads the books of the bank in this directory, which also says whether they hold. */
-function ownBooks(output: Output, { auditor }: Audit, bank: string): Promise<BankBooks> {
+function ownBooks(output: Output, auditor: string, bank: string, partitions: Partitions): Promise<BankBooks> {
   return withBank(output, async operations => {
     const { accounts } = await operations.accounts()
-    const account = accounts.find(({ role, name }) => role === 'auditor' && name === auditor.name)
-    const rows = account ? (await operations.statement(account.key)).rows : []
+    const account = accounts.find(({ role, name }) => role === 'auditor' && name === auditor)
+    const page = async (after: number) => (account ? operations.statement(account.key, after) : { rows: [] })
+    const paid = await paidIn(statementRows(bank, page, Number.POSITIVE_INFINITY), partitions)
     const { check } = (await operations.books()) as unknown as Required<BankBooks>
-    return { ...(await paidIn(rows.map(row => fieldsOf(bank, row)))), check }
+    return { ...paid, check }
   })
 }
 
 /** Reads what a remote bank shows the auditor about its account. */
-async function remoteBooks(output: Output, { settlements, redemptions }: Audit, bank: string): Promise<BankBooks> {
+async function remoteBooks(output: Output, { rows }: Extent, bank: string, partitions: Partitions): Promise<BankBooks> {
   const home = openAuditorHome(output.dir)
   // the home knows only genesis, but certificates may have been renewed or admitted since
   const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank, auditors: [] })
@@ -53,7 +72,7 @@ async function remoteBooks(output: Output, { settlements, redemptions }: Audit, 
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots, home.members) }
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
   const page = (after: number) => signedCall(caller, peer, 'GET', `/statement?after=${after}`)
-  return paidIn(statementRows(bank, page, settlements.length + redemptions.length + otherRowsMax))
+  return paidIn(statementRows(bank, page, rows + otherRowsMax), partitions)
 }
 
 const fieldsOf = (bank: string, value: unknown): FieldReader =>
@@ -66,20 +85,20 @@ const referenceOf = (row: FieldReader): string =>
 const debitOf = (row: FieldReader): string =>
   /^(?:-|(?=0$))(\d{1,19})$/.exec(row.text('amount'))?.[1] ?? row.fail('amount', 'a debit')
 
-/** Picks transfers and redemptions from the rows of a statement, the latter without what went on to holders. Throws `malformed`. */
-async function paidIn(rows: Iterable<FieldReader> | AsyncIterable<FieldReader>): Promise<BankBooks> {
-  const transfers: BankBooks['transfers'][number][] = []
-  const redeemed = new Map<string, bigint>()
-  const add = (record: string, amount: bigint) => redeemed.set(record, (redeemed.get(record) ?? 0n) + amount)
+/** Picks transfers and redemptions from the rows of a statement. Throws `malformed`. */
+async function paidIn(rows: AsyncIterable<FieldReader>, partitions: Partitions): Promise<BankBooks> {
+  const { transfers, redemptions }: BankBooks = { transfers: partitions.list(), redemptions: partitions.list() }
+  const add = (record: string, amount: bigint) => redemptions.add(record, { record, amount: String(amount) })
   for await (const row of rows)
     if (row.raw('kind') === 'redeem') add(referenceOf(row), row.amount('amount', limits.amount))
     else if (row.raw('kind') === 'repay') add(referenceOf(row).split('/')[0]!, -BigInt(debitOf(row)))
     else if (row.raw('kind') === 'transfer') {
       const amount = debitOf(row)
       const payee = row.has('payee') ? row.hex('payee', 32) : 'nobody'
-      transfers.push({ payload: referenceOf(row), payee, amount })
+      const payload = referenceOf(row)
+      transfers.add(payload, { payload, payee, amount })
     }
-  return { transfers, redemptions: [...redeemed].map(([record, amount]) => ({ record, amount: String(amount) })) }
+  return { transfers, redemptions }
 }
 
 /** Rows of an auditor's statement besides those in its audit: deposits, and what has happened since. */
@@ -98,29 +117,31 @@ export async function* statementRows(bank: string, page: (after: number) => Prom
   throw new MupibError('malformed', `the statement of ${bank} does not end`)
 }
 
-/** What the others say, by their names. */
-export interface OthersBooks {
-  readonly banks: ReadonlyMap<string, BankBooks>
-  readonly vendors: ReadonlyMap<string, readonly SaleRow[]>
-  readonly unchecked: readonly { readonly check: string; readonly reason: string }[]
+async function salesThrough(name: string, dir: string, vendor: string, partitions: Partitions) {
+  const { readSales } = await import('../vendor/operations.ts')
+  const sales = partitions.list<Sale>()
+  await readSales(dir, vendor, ({ payment, auditor, price, state }) => {
+    const isOpen = state === 'presented' || state === 'waiting'
+    if (auditor === name && (isOpen || state === 'delivered'))
+      sales.add(payment, { payment, price: String(price), isOpen })
+  })
+  return sales
 }
 
 /**
  * Reads the books of the auditor's banks, over HTTP unless they are in the directory, and those of the vendors whose homes
  * are there, or else beside its services.json.
  */
-export async function othersBooks(output: Output, audit: Audit): Promise<OthersBooks> {
-  const [banks, vendors] = [new Map<string, BankBooks>(), new Map<string, readonly SaleRow[]>()]
+export async function othersBooks(output: Output, extent: Extent, partitions: Partitions): Promise<OthersBooks> {
+  const [banks, vendors] = [new Map<string, BankBooks>(), new Map<string, Partitioned<Sale>>()]
   const unchecked: { check: string; reason: string }[] = []
   const { openBankHome } = await import('../bank/home.ts')
   const here = statOf(join(output.dir, 'bank', 'config.json')) && openBankHome(output.dir).name
-  const { own: settings, servicesFile } = openAuditorHome(output.dir)
-  for (const bank of new Set([
-    settings.bank,
-    ...[...audit.settlements, ...audit.strays, ...audit.redemptions].flatMap(row => row.bank ?? []),
-  ]))
+  const { name: auditor, own: settings, servicesFile } = openAuditorHome(output.dir)
+  for (const bank of new Set([settings.bank, ...extent.banks]))
     try {
-      banks.set(bank, await (bank === here ? ownBooks : remoteBooks)(output, audit, bank))
+      if (bank === here) banks.set(bank, await ownBooks(output, auditor, bank, partitions))
+      else banks.set(bank, await remoteBooks(output, extent, bank, partitions))
     } catch (error) {
       unchecked.push({ check: `what ${bank} has paid`, reason: toMupibError(error).message })
     }
@@ -128,8 +149,7 @@ export async function othersBooks(output: Output, audit: Audit): Promise<OthersB
   const network = partyNames(output.dir, 'vendor').length > 0 ? output.dir : dirname(servicesFile)
   for (const name of partyNames(network, 'vendor'))
     try {
-      const { salesOf } = await import('../vendor/operations.ts')
-      vendors.set(name, await salesOf(network, name))
+      vendors.set(name, await salesThrough(auditor, network, name, partitions))
     } catch (error) {
       unchecked.push({ check: `what ${name} has delivered`, reason: toMupibError(error).message })
     }

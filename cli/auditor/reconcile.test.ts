@@ -4,19 +4,19 @@ import { afterEach, expect, it, type MockInstance, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
 import type { Membership } from '../../proto/records.ts'
-import { statementRowsMax } from '../bank/json.ts'
+import { statementRowsMax, wholeStatement } from '../bank/json.ts'
 import { withBank } from '../bank/lazy.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { ownService } from '../shared/http.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { serviceNamed } from '../shared/services.ts'
-import { auditBooks } from '../testing/audit.ts'
+import { auditBooks, reconcileBooks } from '../testing/audit.ts'
 import { identify, openAccount } from '../testing/bank.ts'
 import { userKey } from '../testing/homes.ts'
 import { run as runHere } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
-import { type Audit, checkOf, wholeAudit } from './audit.ts'
+import { type Audit, type AuditRows, checkOf, wholeAudit } from './audit.ts'
 import { statementRows } from './others-books.ts'
 import { reconcile } from './reconcile.ts'
 
@@ -52,21 +52,31 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     item: () => {},
     progress: () => {},
   }
-  const { rows } = await withBank(output, operations => operations.statement(account))
+  const { rows } = await withBank(output, operations => wholeStatement(after => operations.statement(account, after)))
   expect(await world.bank.statement(account)).toHaveLength(statementRowsMax)
   expect(rows.filter(({ kind }) => kind !== 'deposit')).toHaveLength(3)
   const audit = await auditBooks(auditor)
   for (const rowsMax of [1, 100]) expect(await auditBooks(auditor, rowsMax)).toEqual(audit)
-  const compare = (ours: Audit) => reconcile(output, async () => ours)
+  const compareWith = (auditNow: () => Promise<Audit & AuditRows>) =>
+    reconcile(output, async take => {
+      const ours = await auditNow()
+      take(ours)
+      return ours
+    })
+  const compare = (ours: Audit & AuditRows) => compareWith(async () => ours)
   const good = await compare(audit)
   expect(good.checks.filter(({ holds }) => !holds)).toEqual([])
   expect(good).toMatchObject({
     holds: true,
     inFlight: { undecided: { count: 0, amount: '0' }, transfers: { count: 0 }, redemptions: { count: 0 }, sales: 0 },
   })
+  // the same if all rows go through the temporary file
+  expect(await reconcileBooks(auditor, 1, dir)).toEqual(good)
+  vi.stubEnv('TMPDIR', path.join(dir, 'missing'))
+  await expect(reconcileBooks(auditor, 3, dir).finally(() => vi.unstubAllEnvs())).rejects.toThrow('TMPDIR')
   // payments after the first audit are no difference
   const later = vi.fn(async () => audit).mockResolvedValueOnce({ ...audit, settlements: [], redemptions: [] })
-  expect(await reconcile(output, later)).toMatchObject({ holds: true })
+  expect(await compareWith(later)).toMatchObject({ holds: true })
   // but an order that is new or open explains only its own amount
   for (const other of [
     { settlements: audit.settlements.map(row => ({ ...row, transfer: '0', state: 'open' as const })) },
@@ -75,7 +85,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     later
       .mockResolvedValue({ ...audit, ...other })
       .mockResolvedValueOnce({ ...audit, settlements: [], redemptions: [] })
-    for (const _ of ['new', 'open']) expect((await reconcile(output, later)).holds).toBe(false)
+    for (const _ of ['new', 'open']) expect((await compareWith(later)).holds).toBe(false)
   }
   const operator = identityOf(auditor.home)
   // an auditor that continues with a new key has the same account
@@ -83,7 +93,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   const admission = { kind: 'membership', action: 'admit', name: 'auditor', role: 'auditor', tokenValue: 0n } as const
   auditor.home.members.apply({ ...admission, certificate: certificate.facts } as Membership)
   Object.assign(auditor.home, { key })
-  expect((await reconcile(output, () => auditBooks(auditor))).holds).toBe(true)
+  expect((await compareWith(() => auditBooks(auditor))).holds).toBe(true)
   // the auditor is on another machine, so it asks the bank over HTTP
   fs.renameSync(path.join(dir, 'bank'), path.join(dir, 'elsewhere'))
   const remote = await compare(audit)
@@ -180,10 +190,12 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
 })
 
 it('differences in two pages of an audit do not make up for each other', async () => {
-  const { checks } = await wholeAudit('auditor', async ({ of }) =>
-    of === 'blocks'
-      ? { checks: [checkOf('sum', 1, 2, [])], next: { of: 'settlements' } }
-      : { checks: [checkOf('sum', 2, 1, [])] },
+  const { checks } = await wholeAudit(
+    async ({ of }) =>
+      of === 'blocks'
+        ? { checks: [checkOf('sum', 1, 2, [])], next: { of: 'settlements' } }
+        : { checks: [checkOf('sum', 2, 1, [])] },
+    () => {},
   )
   expect(checks).toMatchObject([{ expected: '3', found: '3', holds: false }])
 })

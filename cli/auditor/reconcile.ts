@@ -1,10 +1,28 @@
 // Compares the auditor's books with those of its banks, and of vendors whose stores are at hand: what one says it
 // paid, another must have received.
 import type { Output } from '../shared/output.ts'
-import { type Audit, type Check, checkOf, type RedeemedRow, type SettledRow, sumOf, wholeAudit } from './audit.ts'
-import { openAuditorHome } from './home.ts'
+import {
+  type Audit,
+  type AuditRows,
+  type Check,
+  checkOf,
+  joinChecks,
+  type RedeemedRow,
+  type SettledRow,
+  type StrayRow,
+  sumOf,
+  wholeAudit,
+} from './audit.ts'
 import { withAuditor } from './lazy.ts'
-import { type BankBooks, type OthersBooks, othersBooks, type SaleRow } from './others-books.ts'
+import {
+  type BookedRedemption,
+  type BookedTransfer,
+  type Extent,
+  type OthersBooks,
+  othersBooks,
+  type Sale,
+} from './others-books.ts'
+import { Partitions } from './partitions.ts'
 
 export interface Reconciled {
   readonly checks: readonly Check[]
@@ -36,23 +54,14 @@ function compare(check: string, what: string, ours: readonly Row[], theirs: read
   return checkOf(check, sum(ours), sum(theirs), faults)
 }
 
-function bankChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
-  const { check } = books
-  return [
-    ...(check ? [checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults)] : []),
-    ...transferChecks(audit, bank, books),
-    redemptionCheck(audit, bank, books),
-  ]
-}
-
-function transferChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
+function transferChecks(audit: AuditRows, bank: string, booked: readonly BookedTransfer[]): Check[] {
   const ordered = (state: SettledRow['state']): Row[] =>
     audit.settlements
       .filter(row => row.state === state && row.bank === bank)
       .map(({ payload, vendor, transfer }) => [`${payload} to ${vendor}`, transfer])
   const open = new Map(ordered('open'))
   const strays = new Map(audit.strays.filter(row => row.bank === bank).map(({ payload, amount }) => [payload, amount]))
-  const transfers = books.transfers
+  const transfers = booked
     .filter(({ payload }) => !strays.has(payload))
     .map(({ payload, payee, amount }): Row => [`${payload} to ${payee}`, amount])
     // in flight until the bank's reply arrives; anything else for that payment may be a thief's
@@ -63,44 +72,39 @@ function transferChecks(audit: Audit, bank: string, books: BankBooks): Check[] {
     `${bank} has paid under revoked keys what is booked as lost`,
     'payment',
     [...strays],
-    books.transfers.filter(({ payload }) => strays.has(payload)).map(({ payload, amount }) => [payload, amount]),
+    booked.filter(({ payload }) => strays.has(payload)).map(({ payload, amount }) => [payload, amount]),
   )
   return [paid, lost]
 }
 
-function redemptionCheck(audit: Audit, bank: string, books: BankBooks): Check {
+function redemptionCheck(audit: AuditRows, bank: string, booked: readonly BookedRedemption[]): Check {
   const redeemed = (state: RedeemedRow['state']): Row[] =>
     audit.redemptions
       .filter(row => row.state === state && row.bank === bank)
       .map(({ record, amount }) => [record, amount])
   const due = new Map(redeemed('open'))
-  const redemptions = books.redemptions
-    .map(({ record, amount }): Row => [record, amount])
+  const sums = new Map<string, bigint>()
+  for (const { record, amount } of booked) sums.set(record, (sums.get(record) ?? 0n) + BigInt(amount))
+  const redemptions = [...sums]
+    .map(([record, amount]): Row => [record, String(amount)])
     // the bank shows more than is due until it has repaid the holder
     .filter(([record, amount]) => !due.has(record) || BigInt(amount) < BigInt(due.get(record)!))
   return compare(`${bank} has paid for what was redeemed`, 'block', redeemed('redeemed'), redemptions)
 }
 
-function vendorCheck(audit: Audit, vendor: string, sales: readonly SaleRow[]): { check: Check; open: number } {
-  const own = sales.filter(({ auditor }) => auditor === audit.auditor.name)
-  const delivered = own.filter(({ state }) => state === 'delivered')
-  const open = new Set(
-    own.filter(({ state }) => state === 'presented' || state === 'waiting').map(sale => sale.payment),
-  )
+function vendorCheck(audit: AuditRows, vendor: string, sales: readonly Sale[]): Check {
+  const open = new Set(sales.filter(({ isOpen }) => isOpen).map(sale => sale.payment))
   const settled = audit.settlements.filter(({ vendorName, payload }) => vendorName === vendor && !open.has(payload))
-  const check = compare(
+  return compare(
     `${vendor} has delivered what was settled`,
     'payment',
     settled.map(({ payload, worth }) => [payload, worth]),
-    delivered.map(({ payment, price }) => [payment, String(price)]),
+    sales.filter(({ isOpen }) => !isOpen).map(({ payment, price }) => [payment, price]),
   )
-  return { check, open: open.size }
 }
 
-type Orders = Pick<Audit, 'settlements' | 'redemptions'>
-
 /** Returns the orders that only the later audit has. They are in flight for whatever was read between the two. */
-function ordersSince({ settlements, redemptions }: Audit, later: Audit): Orders {
+function ordersSince({ settlements, redemptions }: AuditRows, later: AuditRows): Omit<AuditRows, 'strays'> {
   const known = new Set([...settlements.map(({ payload }) => payload), ...redemptions.map(({ record }) => record)])
   return {
     settlements: later.settlements.filter(({ payload }) => !known.has(payload)).map(row => ({ ...row, state: 'open' })),
@@ -108,56 +112,108 @@ function ordersSince({ settlements, redemptions }: Audit, later: Audit): Orders 
   }
 }
 
+/** Makes an audit, and hands its rows to `take` page by page. */
+type Auditing = (take: (rows: AuditRows) => void) => Promise<Audit>
+
 /** Audits the books of the auditor in a directory. */
-export function auditIn(output: Output): Promise<Audit> {
+export function auditIn(output: Output, take: (rows: AuditRows) => void): Promise<Audit> {
   const counts = { blocks: 0, payments: 0 }
   return withAuditor(output, operations =>
-    wholeAudit(openAuditorHome(output.dir).name, async at => {
+    wholeAudit(async at => {
       const page = await operations.audit(at)
       counts.blocks += page.decided?.blocks ?? 0
       counts.payments += page.settlements?.length ?? 0
       if (page.next?.of === at.of) output.progress(`checked ${counts.blocks} blocks and ${counts.payments} payments`)
       return page
-    }),
+    }, take),
   )
+}
+
+interface KeptAudit extends Audit {
+  readonly extent: Extent
+  readonly in: (partition: number) => AuditRows
+}
+
+async function keepAudit(auditNow: Auditing, partitions: Partitions): Promise<KeptAudit> {
+  const settlements = partitions.list<SettledRow>()
+  const strays = partitions.list<StrayRow>()
+  const redemptions = partitions.list<RedeemedRow>()
+  const extent: Extent = { banks: new Set(), rows: 0 }
+  const audit = await auditNow(page => {
+    for (const row of page.settlements) settlements.add(row.payload, row)
+    for (const row of page.strays) strays.add(row.payload, row)
+    for (const row of page.redemptions) redemptions.add(row.record, row)
+    for (const { bank } of [...page.settlements, ...page.strays, ...page.redemptions]) {
+      extent.rows += 1
+      if (bank !== undefined) extent.banks.add(bank)
+    }
+  })
+  return {
+    ...audit,
+    extent,
+    in: at => ({ settlements: settlements.in(at), strays: strays.in(at), redemptions: redemptions.in(at) }),
+  }
 }
 
 /**
  * Compares an audit with the books of banks and vendors. These are read later, while payments go on. So if they differ,
- * a second audit tells what has happened since the first, and that is left out.
+ * a second audit tells what has happened since the first, and that is left out. More rows than `heldMax` go to a
+ * temporary file.
  */
-export async function reconcile(output: Output, auditNow: () => Promise<Audit>): Promise<Reconciled> {
-  const audit = await auditNow()
-  const others = await othersBooks(output, audit)
-  const reconciled = compareAll(audit, others, { settlements: [], redemptions: [] })
-  if (reconciled.checks.slice(audit.checks.length).every(({ holds }) => holds)) return reconciled
-  return compareAll(audit, others, ordersSince(audit, await auditNow()))
+export async function reconcile(output: Output, auditNow: Auditing, heldMax?: number): Promise<Reconciled> {
+  const partitions = new Partitions(heldMax)
+  try {
+    const audit = await keepAudit(auditNow, partitions)
+    const others = await othersBooks(output, audit.extent, partitions)
+    // it would pass for the fault of whoever was being read
+    if (partitions.failure) throw partitions.failure
+    const reconciled = compareAll(partitions, audit, others)
+    if (reconciled.checks.slice(audit.checks.length).every(({ holds }) => holds)) return reconciled
+    return compareAll(partitions, audit, others, await keepAudit(auditNow, partitions))
+  } finally {
+    partitions.close()
+  }
 }
 
-function compareAll(audit: Audit, { banks, vendors, unchecked }: OthersBooks, since: Orders): Reconciled {
+/** Returns the checks of one partition, and what is in flight there. */
+function comparePartition(at: number, audit: AuditRows, { banks, vendors }: OthersBooks, later?: AuditRows) {
+  const since = later ? ordersSince(audit, later) : { settlements: [], redemptions: [] }
+  const orders: AuditRows = {
+    settlements: [...audit.settlements, ...since.settlements],
+    strays: audit.strays,
+    redemptions: [...audit.redemptions, ...since.redemptions],
+  }
+  const checks = [...banks].flatMap(([bank, books]) => [
+    ...transferChecks(orders, bank, books.transfers.in(at)),
+    redemptionCheck(orders, bank, books.redemptions.in(at)),
+  ])
   const newer = new Set(since.settlements.map(({ payload }) => payload))
-  const ofVendors = [...vendors].map(([name, sales]) =>
-    vendorCheck(
-      audit,
-      name,
-      sales.filter(({ payment }) => !newer.has(payment)),
-    ),
+  let sales = 0
+  for (const [vendor, all] of vendors) {
+    const older = all.in(at).filter(({ payment }) => !newer.has(payment))
+    checks.push(vendorCheck(audit, vendor, older))
+    sales += older.filter(({ isOpen }) => isOpen).length
+  }
+  const transfers = audit.settlements.filter(({ state }) => state === 'open').map(({ transfer }) => transfer)
+  const redemptions = audit.redemptions.filter(({ state }) => state === 'open').map(({ amount }) => amount)
+  return { checks, sales, transfers, redemptions }
+}
+
+function compareAll(partitions: Partitions, audit: KeptAudit, others: OthersBooks, later?: KeptAudit): Reconciled {
+  const { banks, vendors, unchecked } = others
+  const parts = partitions.used().map(at => comparePartition(at, audit.in(at), others, later?.in(at)))
+  const ofBanks = [...banks].flatMap(([bank, { check }]) =>
+    check ? checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults) : [],
   )
-  const settlements = [...audit.settlements, ...since.settlements]
-  const redemptions = [...audit.redemptions, ...since.redemptions]
-  const ofBanks = [...banks].flatMap(([name, books]) => bankChecks({ ...audit, settlements, redemptions }, name, books))
-  const checks = [...audit.checks, ...ofBanks, ...ofVendors.map(({ check }) => check)]
-  const sales = ofVendors.reduce((sum, { open }) => sum + open, 0)
-  const openTransfers = audit.settlements.filter(({ state }) => state === 'open').map(({ transfer }) => transfer)
-  const openRedemptions = audit.redemptions.filter(({ state }) => state === 'open').map(({ amount }) => amount)
+  const checks = [...audit.checks, ...ofBanks, ...joinChecks(parts.flatMap(part => part.checks))]
   const counted = (amounts: readonly string[]) => ({ count: amounts.length, amount: sumOf(amounts).toString() })
   return {
     checks,
     inFlight: {
       undecided: audit.undecided,
-      transfers: counted(openTransfers),
-      redemptions: counted(openRedemptions),
-      sales,
+      transfers: counted(parts.flatMap(part => part.transfers)),
+      redemptions: counted(parts.flatMap(part => part.redemptions)),
+      sales: parts.reduce((sum, part) => sum + part.sales, 0),
       tills: [...vendors.keys()],
     },
     unchecked,

@@ -12,9 +12,8 @@ import { renewCertificate } from '../../proto/issuing.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Bank } from '../bank/bank.ts'
 import { BankStore } from '../bank/store.ts'
-import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
-import { auditBooks } from '../testing/audit.ts'
+import { reconcileBooks } from '../testing/audit.ts'
 import { rekey } from '../testing/auditor.ts'
 import { endMember, identify, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, restoreCopy, userKey } from '../testing/homes.ts'
@@ -24,7 +23,6 @@ import { Auditors } from '../vendor/auditors.ts'
 import { Till } from '../vendor/till.ts'
 import type { Wallet } from '../wallet/wallet.ts'
 import type { Auditor } from './auditor.ts'
-import { reconcile } from './reconcile.ts'
 import { SalesWindow } from './sales-window.ts'
 import { tokenStates } from './token-state.ts'
 
@@ -48,8 +46,7 @@ async function faults(auditor: Auditor): Promise<unknown[]> {
     const about = { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http: world.urlOf(name) }
     writeRunFile(path.join(dir, folder, 'run.json'), about)
   }
-  const output = { dir, json: true, quiet: true, yes: true, progress: () => {} } as unknown as Output
-  const { checks, unchecked } = await reconcile(output, () => auditBooks(auditor))
+  const { checks, unchecked } = await reconcileBooks(auditor, 2, dir)
   return [...checks.filter(({ holds }) => !holds), ...unchecked]
 }
 

@@ -13,11 +13,10 @@ import { keyOf } from '../../proto/testing/fixtures.ts'
 import { statementToText } from '../shared/authorization.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { MemberBook } from '../shared/member-book.ts'
-import type { Output } from '../shared/output.ts'
 import { type PresentedPayment, readSignedParts } from '../shared/payment.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { createServer } from '../shared/server.ts'
-import { auditBooks } from '../testing/audit.ts'
+import { auditBooks, reconcileBooks } from '../testing/audit.ts'
 import { AuditorWorld, rekey, said, type TestUser } from '../testing/auditor.ts'
 import { admit, decideBlock, identify, revoke } from '../testing/bank.ts'
 import { altered, keepCopy, restoreCopy } from '../testing/homes.ts'
@@ -28,8 +27,6 @@ import type { AuditorHome } from './context.ts'
 import { openAuditorHome } from './home.ts'
 import { paysVendor } from './lost-payments.ts'
 import { toldJson } from './operations.ts'
-import { othersBooks } from './others-books.ts'
-import { reconcile } from './reconcile.ts'
 import { booksJson, trustFileJson } from './reports.ts'
 import { tokenStates } from './token-state.ts'
 import { TrustBook } from './trust-book.ts'
@@ -148,7 +145,7 @@ it('reconciles after it has taken back such an approval, and is not stopped by w
   const { statement } = await auditor.intake.inquire(payment, user.identity.certificate)
   const approval = signStatement({ ...statement, time: auditor.context.store.recoveredAt() + 1 }, auditor.home.key)
   expect(await answersTo(world, auditor, user, [payment])).toEqual(['declined store_lost'])
-  const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor))
+  const { checks } = await reconcileBooks(auditor)
   expect(checks.filter(({ holds }) => !holds)).toEqual([])
   await auditor.close()
   const restarted = await world.auditorAt(auditor.home, store)
@@ -157,7 +154,7 @@ it('reconciles after it has taken back such an approval, and is not stopped by w
 })
 
 async function differences(auditor: Auditor): Promise<string[]> {
-  const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor, 1))
+  const { checks } = await reconcileBooks(auditor, 1)
   return checks.flatMap(({ faults }) => faults)
 }
 
@@ -448,7 +445,7 @@ it('blames no bank for tokens that the thief has made up, and reconciles after a
     return transfer(world.digest(madeUp))
   })
   expect(auditor.banks.of('bank').atRisk).toBe(0n)
-  const { unchecked } = await othersBooks({ dir: auditor.home.dir } as Output, await auditBooks(auditor))
+  const { unchecked } = await reconcileBooks(auditor)
   expect(unchecked).toEqual([])
 })
 
@@ -493,7 +490,7 @@ it('gives a user the money for tokens that it had given up, and that the thief h
   await auditor.flush()
   expect(world.bank.account(user.key).balance).toBe(5n)
   expect(auditor.outbox.openRedemptions()).toEqual([])
-  const { checks, holds } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(auditor))
+  const { checks, holds } = await reconcileBooks(auditor)
   expect([checks.filter(check => !check.holds), holds]).toEqual([[], true])
   expect(await tokenStates(auditor, user.key, ['bank-1-1'])).toEqual({ 'bank-1-1': 'consumed' })
 })
@@ -693,7 +690,7 @@ it.for([true, false])('remembers a cancellation without its store; the vendor ha
   await recovered.intake.present(presented, vendor.certificate)
   await recovered.flush()
   expect([received(), recovered.outbox.openTransfers()]).toEqual([hasAccount ? 1n : 0n, []])
-  const { checks } = await reconcile({ dir: auditor.home.dir } as Output, () => auditBooks(recovered))
+  const { checks } = await reconcileBooks(recovered)
   expect(checks.filter(({ check }) => check.startsWith('bank has'))).toMatchObject([{ holds: true }, { holds: true }])
 })
 

@@ -101,23 +101,24 @@ function addStatement(bank: Command): void {
       'mupib bank statement --after 1200',
     )
     .does(async (output, user: string | undefined, options: { csv?: boolean; after?: string }) => {
-      const [{ accountOf, numberOf }, { statementToCsv, statementsToCsv }] = await Promise.all([
+      const [{ accountOf, numberOf }, { statementToCsv, statementsToCsv, wholeStatement }] = await Promise.all([
         argumentsModule(),
         import('./json.ts'),
       ])
       const { after = '0' } = options
       const since = after === '0' ? 0 : numberOf(after, 'journal entry')
       await withBank(output, async operations => {
+        const statementOf = (key: string) => wholeStatement(after => operations.statement(key, after), since)
         if (user !== undefined) {
           const account = await accountOf(operations, output.dir, user)
-          const statement = await operations.statement(account, since).catch(naming(account, user))
+          const statement = await statementOf(account).catch(naming(account, user))
           if (options.csv === true) process.stdout.write(statementToCsv(statement))
           else output.result(statement, statementText)
           return
         }
         const { accounts } = await operations.accounts()
         const statements: StatementOfJson[] = []
-        for (const { key } of accounts) statements.push(await operations.statement(key, since))
+        for (const { key } of accounts) statements.push(await statementOf(key))
         if (options.csv === true) process.stdout.write(statementsToCsv(statements))
         else output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(statementText).join('\n\n')))
       })

@@ -19,7 +19,6 @@ import {
   publicationToJson,
   returnedToJson,
   statementToJson,
-  wholeStatement,
 } from './json.ts'
 import { issuePolicyOf } from './policy.ts'
 
@@ -71,11 +70,9 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
-    statement: (account: string, since?: number) =>
-      wholeStatement(
-        async after => statementToJson(bank.account(account), await bank.statement(account, after)),
-        since,
-      ),
+    /** Returns a page for `wholeStatement`. */
+    statement: async (account: string, after: number) =>
+      statementToJson(bank.account(account), await bank.statement(account, after)),
     books: async () => plain(booksToJson(await bank.books())),
     proof: async (publication: number) => proofJson(bank.proof(publication)),
     status: async () => plain(bank.status()),
@@ -98,7 +95,7 @@ function remoteBank(home: BankHome, base: string): BankOperations {
       call('GET', `/publications/${publication}/tokens${holder === undefined ? '' : `?holder=${holder}`}`),
     takeBack: given => call('POST', '/returns', given),
     redeem: answers => call('POST', '/redemptions', { answers }),
-    statement: (account, since) => wholeStatement(after => call('GET', `/statement/${account}?after=${after}`), since),
+    statement: (account, after) => call('GET', `/statement/${account}?after=${after}`),
     books: () => scan('GET', '/books'),
     proof: publication => call('GET', `/publications/${publication}/proof`),
     status: () => call('GET', '/status'),

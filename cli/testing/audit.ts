@@ -1,7 +1,23 @@
-// Audits an auditor that runs in the test's process.
-import { type Audit, auditPage, wholeAudit } from '../auditor/audit.ts'
+// Audits an auditor that runs in the test's process. Pages are tiny, so that even short books have several.
+import { type Audit, type AuditRows, auditPage, wholeAudit } from '../auditor/audit.ts'
 import type { Auditor } from '../auditor/auditor.ts'
+import { type Reconciled, reconcile } from '../auditor/reconcile.ts'
+import type { Output } from '../shared/output.ts'
 
-/** Uses tiny pages, so that even short books have several. */
-export const auditBooks = (auditor: Auditor, rowsMax = 2): Promise<Audit> =>
-  wholeAudit(auditor.home.name, at => auditPage(auditor, at, rowsMax))
+export async function auditBooks(auditor: Auditor, rowsMax = 2): Promise<Audit & AuditRows> {
+  const pages: AuditRows[] = []
+  const audit = await wholeAudit(
+    at => auditPage(auditor, at, rowsMax),
+    rows => pages.push(rows),
+  )
+  return {
+    ...audit,
+    settlements: pages.flatMap(page => page.settlements),
+    strays: pages.flatMap(page => page.strays),
+    redemptions: pages.flatMap(page => page.redemptions),
+  }
+}
+
+export function reconcileBooks(auditor: Auditor, rowsMax = 2, dir = auditor.home.dir): Promise<Reconciled> {
+  return reconcile({ dir } as Output, take => wholeAudit(at => auditPage(auditor, at, rowsMax), take), rowsMax)
+}
