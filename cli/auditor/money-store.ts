@@ -81,7 +81,7 @@ export interface OpenRedemption {
   readonly bank: string
   readonly amount: bigint
   /** True if the bank has paid for it before and is asked again. */
-  readonly isRepeat?: boolean
+  readonly wasPaid?: boolean
 }
 
 /** What a bank answered when it paid. */
@@ -232,7 +232,7 @@ export class MoneyStore {
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.openRedemption))) {
       const { amount, ...rest } = decodeJson(row)
       const redemption = { ...(rest as unknown as OpenRedemption), amount: bigintOf(amount) }
-      open.set(numberOfKey(key), { ...redemption, isRepeat: this.#database.has(redeemedKey(redemption)) })
+      open.set(numberOfKey(key), { ...redemption, wasPaid: this.#database.has(redeemedKey(redemption)) })
     }
     return open
   }
@@ -271,7 +271,7 @@ export class MoneyStore {
       const order =
         row.length === 0
           ? id
-          : { user: id, number: numberOfKey(key), bank, amount: new Reader(row).amount(limits.amount), isRepeat: true }
+          : { user: id, number: numberOfKey(key), bank, amount: new Reader(row).amount(limits.amount), wasPaid: true }
       return { order, time: numberOfKey(key.subarray(0, gte.length)), forget: drop(key) }
     })
   }

@@ -142,8 +142,10 @@ export async function allBlocks<Row>(page: (after: string) => Promise<readonly R
   return pages.flat()
 }
 
-const query = (name: string, value: string | undefined): string =>
-  value === undefined ? '' : `?${name}=${encodeURIComponent(value)}`
+function query(fields: Readonly<Record<string, string | undefined>>): string {
+  const given = Object.entries(fields).filter((field): field is [string, string] => field[1] !== undefined)
+  return given.length === 0 ? '' : `?${new URLSearchParams(given)}`
+}
 
 function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
   const call = ownService(identityOf(home), base)
@@ -154,9 +156,8 @@ function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
     purchases: since => call('GET', `/purchases?since=${since}`),
     purchase: digest => call('GET', `/purchases/${checkDigest(digest)}`),
     flush: user => call('POST', '/flush', user === undefined ? {} : { user }),
-    blocks: (user, after = '') =>
-      call('GET', `/blocks?${new URLSearchParams({ after, ...(user !== undefined && { user }) })}`),
-    queue: user => call('GET', `/queue${query('user', user)}`),
+    blocks: (user, after = '') => call('GET', `/blocks${query({ after, user })}`),
+    queue: user => call('GET', `/queue${query({ user })}`),
     trust: () => call('GET', '/trust'),
     trustOf: user => call('GET', `/trust/${encodeURIComponent(user)}/history`),
     trustFile: user => call('GET', `/trust/${encodeURIComponent(user)}/file`),
@@ -167,7 +168,7 @@ function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
     unfreeze: (payment, ruling) => call('POST', `/frozen/${checkDigest(payment)}/${ruling}`, {}),
     audit: at => scan('POST', '/audit', at),
     payload: digest => call('GET', `/payloads/${checkDigest(digest)}`),
-    proof: (serial, payload) => call('GET', `/proofs/${encodeURIComponent(serial)}${query('payload', payload)}`),
+    proof: (serial, payload) => call('GET', `/proofs/${encodeURIComponent(serial)}${query({ payload })}`),
     status: () => call('GET', '/status'),
   }
 }

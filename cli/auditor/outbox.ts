@@ -106,7 +106,7 @@ export class Outbox implements Sender {
     for (const [number, payload] of await context.money.openTransfers())
       transfers.set(number, context.money.settlement(payload)!)
     const redemptions = await context.money.openRedemptions()
-    for (const { bank, amount, isRepeat } of redemptions.values()) if (!isRepeat) banks.add(bank, amount)
+    for (const { bank, amount, wasPaid } of redemptions.values()) if (!wasPaid) banks.add(bank, amount)
     return new Outbox(context, checks, banks, transfers, redemptions)
   }
 
@@ -387,7 +387,7 @@ export class Outbox implements Sender {
     })
     await this.#repeats.heard(peer, reply, operations, () => {
       for (const { number, redemption } of redeemed) {
-        if (!redemption.isRepeat) this.#banks.add(bank, -redemption.amount)
+        if (!redemption.wasPaid) this.#banks.add(bank, -redemption.amount)
         done(number)
       }
     })

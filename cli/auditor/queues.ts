@@ -388,9 +388,7 @@ export class Queues {
     const names = name === undefined ? [...this.#users.keys(), ...this.#overtaken.keys()] : [name]
     const busy = names
       .flatMap(key => this.#users.get(key) ?? this.#overtaken.get(key) ?? [])
-      .filter(
-        ({ state }) => state.block || state.awaitsTrust || state.refusal || state.queue.length + state.held.length > 0,
-      )
+      .filter(({ state }) => openIn(state).length > 0 || state.awaitsTrust || state.refusal)
     const decided = busy.map(
       ({ flushes, state }) => new Promise<void>(end => flushes.push({ payments: new Set(openIn(state)), end })),
     )
