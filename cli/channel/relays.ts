@@ -59,6 +59,12 @@ const newsMax = channelLimits.newsChannels + limits.proposalRecords
 /** A signature and its signer, in hex. */
 const signatureChars = 132
 
+/**
+ * A little more than a long poll. TCP doubles its pauses on a dead line, and a request that was sent long ago could
+ * wait for most of a dispute window after the line is back.
+ */
+const callLimitMs = 35_000
+
 /** Errors about the relay itself rather than about the claim. */
 const ofItself: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'undecided', 'not_admitted']
 
@@ -128,7 +134,7 @@ export class ChannelLedger {
     // each answer in a page of news has a quorum's signatures
     const replyBytesMax = replyBytes.usual + newsMax * this.#keys.length * signatureChars
     const caller = { identity: identityOf(this.#home), checks: this.#checks, news: this.#news, signal, replyBytesMax }
-    return signedCall<T>(caller, peer, method, path, body)
+    return signedCall<T>({ ...caller, limitMs: callLimitMs }, peer, method, path, body)
   }
 
   /** Verifies a certified answer received from somebody. Throws `malformed`, `bad_proof`. */

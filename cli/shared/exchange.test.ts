@@ -1,5 +1,5 @@
 import * as http from 'node:http'
-import type { AddressInfo, Socket } from 'node:net'
+import { type AddressInfo, Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../node/testing/waiting.ts'
@@ -40,6 +40,23 @@ describe('a request', () => {
     const vendor = await serve((_request, response) => response.writeHead(307, { location: internal.href }).end())
     expect(await ask(vendor)).toMatchObject({ status: 307 })
     expect(isReached).toBe(false)
+  })
+
+  it('begins again, however often, if no connection comes about', async () => {
+    const url = await serve((_request, response) => response.end('done'))
+    const connect = vi.spyOn(Socket.prototype, 'connect').mockImplementation(function (this: Socket) {
+      return Object.assign(this, { connecting: true })
+    })
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+    onTestFinished(() => void vi.useRealTimers().restoreAllMocks())
+    const asked = ask(url, { limitMs: 120_000 })
+    for (const attempts of [1, 2, 3]) {
+      await nextTurn()
+      expect(connect).toHaveBeenCalledTimes(attempts)
+      if (attempts === 3) connect.mockRestore()
+      vi.advanceTimersByTime(8_000)
+    }
+    expect(await asked).toMatchObject({ status: 200 })
   })
 
   it('is sent again if the idle connections had been closed', async () => {

@@ -3,7 +3,7 @@
 // request is sent again.
 import * as http from 'node:http'
 import * as https from 'node:https'
-import type { Socket } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import { MupibError } from '../../proto/errors.ts'
 
 export interface HttpRequest {
@@ -35,11 +35,12 @@ const agents = { http: new http.Agent(agentOptions), https: new https.Agent(agen
 
 /** The connection closed, or the service gave up on it, before a reply began. */
 class Unanswered extends Error {
-  readonly wasReused: boolean
+  /** That says nothing about the next attempt, so there may be any number of them. */
+  readonly isStale: boolean
 
-  constructor(wasReused: boolean, cause?: Error) {
+  constructor(isStale: boolean, cause?: Error) {
     super('the connection was closed', { cause })
-    this.wasReused = wasReused
+    this.isStale = isStale
   }
 }
 
@@ -68,7 +69,11 @@ export async function exchange(request: HttpRequest): Promise<HttpReply> {
     timer = setTimeout(() => {
       // A suspended process received nothing meanwhile, so wait again.
       if (performance.now() - start > limitMs + suspendedMsMin) waitFrom(performance.now())
-      else end('timeout', `${url} took the request and did not answer`)
+      else
+        end(
+          'timeout',
+          `${url} ${sent?.socket?.connecting ? 'takes no connection' : 'took the request and did not answer'}`,
+        )
     }, limitMs)
   }
   waitFrom(performance.now())
@@ -85,7 +90,7 @@ export async function exchange(request: HttpRequest): Promise<HttpReply> {
         if (failure) throw failure
         if (error instanceof MupibError) throw error
         // any number of idle connections may have closed meanwhile, but a new one should work
-        if (error instanceof Unanswered && (error.wasReused || !isRetried)) continue
+        if (error instanceof Unanswered && (error.isStale || !isRetried)) continue
         throw new MupibError(
           'unreachable',
           `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}`,
@@ -162,6 +167,19 @@ function cutIdle(this: Socket): void {
   this.destroy()
 }
 
+/** The kernel doubles its pauses between attempts (RFC 6298), and would notice up to a minute late that a line is back. */
+const connectLimitMs = 8_000
+
+/** Has the request begin again if no connection comes about. The time for finding the address does not count. */
+function limitConnecting(request: http.ClientRequest, socket: Socket): void {
+  const start = (): void => {
+    const timer = setTimeout(() => request.destroy(new Unanswered(true)), connectLimitMs).unref()
+    for (const end of ['connect', 'close']) socket.once(end, () => clearTimeout(timer))
+  }
+  if (isIP(request.host)) start()
+  else socket.once('lookup', start)
+}
+
 function attempt(
   { method, url, headers, body, replyBytesMax }: HttpRequest,
   onOpen: (request: http.ClientRequest) => void,
@@ -188,6 +206,7 @@ function attempt(
     const { onData, onPart, onHead } = createMeter(replyBytesMax, refuse)
     request.once('socket', socket => {
       if (!request.reusedSocket) readInSlices(socket)
+      if (socket.connecting) limitConnecting(request, socket)
       socket.off('data', cutIdle).prependListener('data', onData)
     })
     request.on('information', onPart)

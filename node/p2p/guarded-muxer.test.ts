@@ -255,3 +255,16 @@ describe('in a round of the event loop that another peer has filled', () => {
     expect((await sendFrameAs('validator')).handled).toHaveBeenCalledOnce()
   })
 })
+
+it('a peer that gets no answers goes on pinging, and takes them all when they come', async () => {
+  const { pingIntervalMs } = networkLimits
+  Object.assign(networkLimits, { pingIntervalMs: 20 })
+  onTestFinished(() => void Object.assign(networkLimits, { pingIntervalMs }))
+  const { attacker: receiver, victim: sender, socket } = await connect()
+  const muxer = layersOf(receiver, sender).muxer as unknown as Record<'sendPing' | 'handlePingResponse', () => void>
+  const [pinged, answered] = [vi.spyOn(muxer, 'sendPing'), vi.spyOn(muxer, 'handlePingResponse')]
+  await until(() => pinged.mock.calls.length > 5)
+  socket.resume()
+  await until(() => answered.mock.calls.length > 5)
+  expect(receiver.isConnected(sender.peerId)).toBe(true)
+})

@@ -14,12 +14,19 @@ interface Decrypting {
   onData(packet: { readonly byteLength: number }): void
   onTransportClosed(error?: Error): void
 }
-interface Framing {
+interface Framing extends Pinging {
   readonly decoder: { readonly buffer: { readonly byteLength: number } }
   onData(data: { subarray(): Uint8Array }): void
   handleFrame(frame: { readonly header: Header }): void
   send(frame: unknown): boolean
   _newStream(...given: unknown[]): MessageStream
+}
+
+interface Pinging {
+  readonly activePing: unknown
+  ping(): Promise<unknown>
+  sendPing(id: number): void
+  handlePingResponse(id: number): void
 }
 
 interface Header {
@@ -85,6 +92,19 @@ function keepWritesLarge(stream: MessageStream & Buffering): void {
   Object.defineProperty(stream, 'maxMessageSize', { get: () => stream.sendWindowCapacity, set: () => {} })
 }
 
+/** yamux numbers its own pings from 0. */
+const extraPing = 0xffff_ffff
+
+/**
+ * yamux pings again only once it has an answer. On a slow line that waits behind megabytes, and their sender would hear
+ * nothing meanwhile and take the line for dead.
+ */
+function keepPinging(muxer: Pinging): void {
+  const [ping, handlePingResponse] = [muxer.ping.bind(muxer), muxer.handlePingResponse.bind(muxer)]
+  muxer.ping = async () => (muxer.activePing ? muxer.sendPing(extraPing) : void ping().catch(() => {}))
+  muxer.handlePingResponse = id => id === extraPing || handlePingResponse(id)
+}
+
 /** The frames that clients have begun and not ended. Each may be megabytes long, and stay for as long as its sender likes. */
 class UnfinishedFrames {
   readonly #bytes = new Map<MessageStream, number>()
@@ -117,6 +137,7 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
   const isValidator = shared.isValidator(peerId)
   let packets = 0
   let unsent = 0
+  keepPinging(muxer)
 
   const charge = (workMs: number): void => {
     shares.charge(peerId, workMs)

@@ -32,10 +32,13 @@ export const networkLimits = {
   readBytesShort: 4 * KiB,
   /** Time for a graceful close, after which the connection is cut. */
   closeTimeoutMs: 500,
-  /** Silence on a socket, including unanswered pings, after which it counts as dead. */
-  socketSilenceMs: 75_000,
-  /** Time between two pings of an idle connection. */
-  pingIntervalMs: 30_000,
+  /**
+   * Silence on a socket after which it counts as dead. TCP doubles its pauses, so it may notice half of this late that a
+   * line is back, while a channel's dispute window runs.
+   */
+  socketSilenceMs: 25_000,
+  /** Time between two pings. */
+  pingIntervalMs: 10_000,
   /** Streams that a peer may hold open on one connection. */
   streamsPerConnection: 64,
   /** Bytes that a peer may send on one stream while we do not read. */
