@@ -12,7 +12,7 @@ import { createTestChannel, settleClaim, type TestChannel } from '../../proto/te
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import type { Bank } from '../bank/bank.ts'
-import { signedCall } from '../shared/http.ts'
+import { type CallLimits, signedCall } from '../shared/http.ts'
 import type { Identity } from '../shared/identity.ts'
 import { AuditorWorld } from '../testing/auditor.ts'
 import { openAccount } from '../testing/bank.ts'
@@ -63,10 +63,10 @@ interface NewsJson {
 }
 
 const at =
-  (name: 'bank' | 'auditor', by: Identity) =>
+  (name: 'bank' | 'auditor', by: Identity, limits: CallLimits = {}) =>
   <T = Record<string, unknown>>(method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> =>
     signedCall<T>(
-      { identity: by, checks: auditor.checks },
+      { identity: by, checks: auditor.checks, ...limits },
       { base: world.urlOf(name), name, role: name },
       method,
       path,
@@ -146,6 +146,52 @@ it("tells the ledger's refusal of an opening", async () => {
     code: 'too_late',
   })
   open.mockRestore()
+})
+
+it('makes one record of a claim that is repeated while the ledger stands still, and keeps no abandoned request', async () => {
+  const channel = agree()
+  const { book } = auditor.channels
+  await world.bank.openChannel(channel)
+  await eventually(() => expect(book.show(channel.channel).status?.state).toBe('open'))
+  world.net.ledger.isHolding = true
+  const [close, submit] = [vi.spyOn(book, 'close'), vi.spyOn(book, 'submit')]
+  const claim = (index: number, limits?: CallLimits) =>
+    at('auditor', shop, limits)('POST', `/channels/${channel.channel}/close`, {
+      claim: toHex(encodeClaim(channel.byVendor(index))),
+    })
+  for (const times of [1, 2]) {
+    const givingUp = new AbortController()
+    claim(2, { signal: givingUp.signal }).catch(() => {})
+    await eventually(() => expect(close).toHaveBeenCalledTimes(times))
+    givingUp.abort()
+    await eventually(() => expect(close.mock.settledResults[times - 1]).toMatchObject({ value: { code: 'stopped' } }))
+  }
+  await expect(claim(3)).rejects.toMatchObject({ code: 'rate_limited' })
+  const last = claim(2)
+  await eventually(() => expect(close).toHaveBeenCalledTimes(4))
+  world.net.ledger.release()
+  expect(await last).toMatchObject({ status: { state: 'settled', paid: '6' } })
+  expect(submit).toHaveBeenCalledOnce()
+  vi.restoreAllMocks()
+})
+
+it('asks ever more seldom whether a window that outages have extended is over, and not from the reserve for claims', async () => {
+  const channel = agree()
+  const { book } = auditor.channels
+  await world.bank.openChannel(channel)
+  await eventually(() => expect(book.show(channel.channel).status?.state).toBe('open'))
+  const submit = vi
+    .spyOn(book, 'submit')
+    .mockImplementation(async () => ({ verdict: { refusal: 'too_early' }, time: Date.now(), height: 0 }) as never)
+  // no timer runs meanwhile, so nobody else sees these clocks
+  vi.useFakeTimers({ toFake: ['Date', 'performance'], now: book.show(channel.channel).status!.windowEnd })
+  for (let minute = 1; minute <= 24 * 60; minute++) {
+    vi.advanceTimersByTime(60_000)
+    await book.close(channel.channel, settleClaim, toHex(shop.key.publicKey)).catch(() => {})
+  }
+  vi.useRealTimers()
+  expect(submit.mock.calls.map(([{ isVendors }]) => isVendors)).toEqual(Array(33).fill(false))
+  submit.mockRestore()
 })
 
 it('follows what it missed while it was stopped, and takes claims on channels that others opened', async () => {

@@ -5,7 +5,7 @@
 import { type ChannelSignatures, type ChannelTerms, channelEscrow } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { type ChannelFile, checkTerms, payoutOf } from '../channel/escrow/rules.ts'
+import { type ChannelFile, checkTerms, outagePauseMs, payoutOf } from '../channel/escrow/rules.ts'
 
 /** A client's request to open a channel. */
 export interface OpeningRequest {
@@ -39,13 +39,11 @@ export function checkOpening(
 export function askAgainAt({ terms, status }: ChannelFile, blockTime: number, now: number): number {
   const deadline = status?.windowEnd ?? terms.openBy
   if (blockTime > 0 && blockTime <= deadline) return now + deadline - blockTime + 1
-  // An outage has moved the deadline (E7), and no answer says by how much. Each attempt is a record, so they thin out.
-  return now + Math.min(Math.max(askAgainMs, Math.floor((blockTime - deadline) / 2)), askAgainMsMax)
+  return now + Math.max(askAgainMs, outagePauseMs(blockTime - deadline))
 }
 
 /** If somebody else settled the channel, the ledger has told the bank long before this. */
 const askAgainMs = 60_000
-const askAgainMsMax = 3_600_000
 
 /**
  * Returns what a channel of a lost store takes from its client, in minor units. What a settled one gave back may have

@@ -19,7 +19,7 @@ import { createAmount } from '../../proto/money.ts'
 import { createProof, verifyProof } from '../../proto/proof.ts'
 import { type LedgerRecord, signRecord, unnumbered } from '../../proto/records.ts'
 import { createTestChannel, settleClaim, type TestChannel } from '../../proto/testing/channel.ts'
-import { keyOf } from '../../proto/testing/fixtures.ts'
+import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { ChannelBook } from '../channel/escrow/book.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
@@ -255,6 +255,18 @@ describe('a channel', () => {
     await eventually(() => expect(submitted).toHaveBeenCalledTimes(33)).finally(() => submitted.mockRestore())
     net.ledger.release()
     await Promise.all([...closes, vendors])
+  })
+
+  it('is closed for its vendor although that has asked to settle many others', async () => {
+    const party = await agree()
+    await bank.openChannel(party)
+    net.ledger.isHolding = true
+    const others = Array.from({ length: 32 }, (_, at) => digestOfName(`other ${at}`))
+    const settling = others.map(channel => bank.channels.submit({ channel, content: settleClaim }, 'vendor'))
+    const closing = bank.channels.close(party.channel, party.joint(1), 'vendor')
+    expect(bank.channels.status()).toMatchObject({ carrying: 33 })
+    net.ledger.release()
+    await Promise.all([...settling, closing])
   })
 
   it('is closed as soon as if nothing else had been refused (C14)', async () => {

@@ -92,6 +92,14 @@ const tooMuch = (what: string): MupibError =>
 
 const hungUp = (): MupibError => new MupibError('stopped', 'the caller hung up')
 
+/** Returns a signal that aborts with `stopped` if the caller hangs up before it has its reply. */
+export function hangUpOf({ raw }: FastifyReply): AbortSignal {
+  if (raw.req.socket.destroyed) return AbortSignal.abort(hungUp())
+  const ended = new AbortController()
+  raw.once('close', () => raw.writableEnded || ended.abort(hungUp()))
+  return ended.signal
+}
+
 /** Returns whose share a request takes. */
 function nameOf({ caller, isCopy, ip }: FastifyRequest): string {
   if (!caller) return `address ${ip}`

@@ -21,8 +21,9 @@ import { decidedRecords } from '../../shared/decided-records.ts'
 import type { LedgerShares } from '../../shared/ledger-shares.ts'
 import type { PartyLog } from '../../shared/party-log.ts'
 import { ChannelNews, type ChannelNewsPage, type NewsRequest } from './news.ts'
+import { OpenClaims } from './open-claims.ts'
 import { ChannelRelay, type ChannelRequest } from './relay.ts'
-import { type ChannelFile, type ChannelStep, learn, partiesOf, type SignedOpening } from './rules.ts'
+import { type ChannelFile, type ChannelStep, learn, outagePauseMs, partiesOf, type SignedOpening } from './rules.ts'
 import type { ChannelStore } from './store.ts'
 
 /** What the book needs from its owner. */
@@ -85,11 +86,12 @@ export class ChannelBook {
   readonly #client: LedgerClient
   readonly #owner: ChannelOwner
   readonly #relay: ChannelRelay
+  readonly #claims = new OpenClaims()
   readonly #news: ChannelNews
   readonly #closing = new AbortController()
   readonly #waiting = new Map<Digest, Set<() => void>>()
-  /** Channels and forms of claims for which the ledger has said that it is too late, which it then stays. */
-  readonly #late = createLru<string, 'too_late'>(4_096)
+  /** By channel, form and state: what the ledger has said, and until when it is not asked again, by the monotonic clock. */
+  readonly #refused = createLru<string, { readonly refusal: Refusal; readonly until: number }>(4_096)
   #reaching: { readonly height: number; readonly resolve: () => void }[] = []
   /** Height up to which everything is on disk. */
   #height: number
@@ -172,30 +174,48 @@ export class ChannelBook {
   /**
    * Submits a claim on an open channel, and resolves with the ledger's certified answer. Does not submit a claim that
    * is certain to be refused. Throws `not_found`, `bad_signature`, `bad_proof`, `rate_limited`, and the ledger's
-   * refusal. `formerKeys` are those that the caller's key has replaced.
+   * refusal. `formerKeys` are those that the caller's key has replaced. `hungUp` ends the wait, but not the claim.
    */
   async close(
     channel: Digest,
     claim: ChannelClaim,
     caller = '',
     formerKeys: readonly string[] = [],
+    hungUp?: AbortSignal,
   ): Promise<RecordAnswer> {
     const { terms, status } = this.#context.channels.file(channel) ?? {}
     if (!terms || !status)
       throw new MupibError('not_found', `the ledger has opened no channel ${channel}, as far as is known here`)
     // only the ledger can say whether a claim is late, because outages extend deadlines
     const time = claim.form === 'settle' ? Date.now() : 0
-    const name = `${channel}/${claim.form}`
+    const name = `${channel}/${claim.form}/${status.state}`
     const refusal =
-      claimRefusal({ terms, status }, claim, time) ?? this.#late.get(name) ?? proofRefusal({ channel, terms }, claim)
+      claimRefusal({ terms, status }, claim, time) ??
+      this.#knownRefusal(name) ??
+      proofRefusal({ channel, terms }, claim)
     if (refusal) throw refusedError(channel, refusal)
-    const isVendors = [caller, ...formerKeys].includes(toHex(terms.vendor))
-    const { answer, verdict, height } = await this.submit({ channel, content: claim, isVendors }, caller)
+    const isVendors = claim.form !== 'settle' && [caller, ...formerKeys].includes(toHex(terms.vendor))
+    const submit = async (): Promise<VerifiedAnswer> => {
+      const answered = await this.submit({ channel, content: claim, isVendors }, caller)
+      this.#noteRefusal(name, answered, status)
+      return answered
+    }
+    const { answer, verdict, height } = await this.#claims.answer({ caller, channel, claim }, submit, hungUp)
     if (verdict.refusal === undefined) return answer
-    if (verdict.refusal === 'too_late') this.#late.set(name, verdict.refusal)
     // whoever asks about the channel afterwards learns the reason
     await this.#followedTo(height)
     throw refusedError(channel, verdict.refusal)
+  }
+
+  #noteRefusal(name: string, { verdict: { refusal }, time }: VerifiedAnswer, { windowEnd }: ChannelStatus): void {
+    if (refusal === 'too_late') this.#refused.set(name, { refusal, until: Number.POSITIVE_INFINITY })
+    if (refusal === 'too_early')
+      this.#refused.set(name, { refusal, until: performance.now() + outagePauseMs(time - windowEnd) })
+  }
+
+  #knownRefusal(name: string): Refusal | undefined {
+    const known = this.#refused.get(name)
+    return known && performance.now() < known.until ? known.refusal : undefined
   }
 
   /** Throws `not_found`. */

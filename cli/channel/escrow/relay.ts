@@ -34,6 +34,9 @@ interface Submitted {
   readonly answered: Promise<VerifiedAnswer>
 }
 
+export const claimUnderWay = (): MupibError =>
+  new MupibError('rate_limited', 'another claim on this channel is under way', { hint: 'wait for its answer' })
+
 export class ChannelRelay {
   readonly #home: Pick<ActorHome, 'network' | 'fingerprint' | 'key'>
   readonly #client: LedgerClient
@@ -59,8 +62,10 @@ export class ChannelRelay {
    * has used up a fair share of the ledger, and `stopped`. Without a caller, the owner asks.
    */
   submit(request: ChannelRequest, caller: string): Promise<VerifiedAnswer> {
+    // a settlement is never urgent, so no claim waits behind one
+    const queue = 'form' in request.content && request.content.form === 'settle' ? `${caller} settles` : caller
     // a request is in progress only from its turn on, or a caller could hold back somebody else's behind its own
-    return this.#turns.run(caller, () => this.#submit(request, caller))
+    return this.#turns.run(queue, () => this.#submit(request, caller))
   }
 
   async #submit(request: ChannelRequest, caller: string): Promise<VerifiedAnswer> {
@@ -70,10 +75,7 @@ export class ChannelRelay {
     const encoded = isClaim ? toHex(encodeClaim(content)) : ''
     const known = this.#submitted.get(name)
     if (known?.content === encoded) return known.answered
-    if (known)
-      throw new MupibError('rate_limited', 'another claim on this channel is under way', {
-        hint: 'wait for its answer',
-      })
+    if (known) throw claimUnderWay()
     const record = this.#sign(request)
     if (request.isVendors) this.#shares.takeClaim(caller, record.bytes.length)
     else if (caller !== '') this.#shares.take(caller, record.bytes.length)

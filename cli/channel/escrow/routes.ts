@@ -6,7 +6,7 @@ import { certifiedKeys } from '../../../proto/certificates.ts'
 import { decodeClaim } from '../../../proto/channel/claims.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Digest } from '../../../proto/hash.ts'
-import type { Access } from '../../shared/admission.ts'
+import { type Access, hangUpOf } from '../../shared/admission.ts'
 import { bodyLimits, callerOf } from '../../shared/server.ts'
 import { channelWork } from '../limits.ts'
 import type { ChannelBook } from './book.ts'
@@ -27,11 +27,9 @@ export function addChannelBookRoutes(
     '/channels',
     { config: { access: ['user', 'vendor'] }, schema: news },
     async (request, reply) => {
-      const hungUp = new AbortController()
-      reply.raw.once('close', () => hungUp.abort())
       const { after = '0', wait } = request.query
       // only a few requests of a party may wait
-      const asked = { after: Number(after), wait: wait === '1' && !request.isCopy, signal: hungUp.signal }
+      const asked = { after: Number(after), wait: wait === '1' && !request.isCopy, signal: hangUpOf(reply) }
       const party = callerOf(request).facts.publicKey
       return newsToJson(await book.news(party, { ...asked, inTurn: read => server.scan(request, read) }))
     },
@@ -53,9 +51,10 @@ export function addChannelBookRoutes(
   server.post<{ Params: { channel: string }; Body: { claim: string } }>(
     '/channels/:channel/close',
     { config: { access, work: () => channelWork.claim }, schema: close, bodyLimit: bodyLimits.payment },
-    async request => {
+    async (request, reply) => {
       const claim = decodeClaim(fromHex(request.body.claim))
-      const answer = await book.close(request.params.channel, claim, callerKey(request), callerOf(request).replacedKeys)
+      const { replacedKeys } = callerOf(request)
+      const answer = await book.close(request.params.channel, claim, callerKey(request), replacedKeys, hangUpOf(reply))
       return closedToJson(answer, network)
     },
   )

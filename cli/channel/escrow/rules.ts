@@ -127,3 +127,9 @@ export function openingRefused(file: ChannelFile, refusal: Refusal): ChannelStep
   if (refusal !== 'too_late' || file.status || file.refusal !== undefined) return undefined
   return stepTo({ ...file, refusal, due: undefined })
 }
+
+/**
+ * Returns how long to wait if the ledger finds it too early so long after a deadline, both in milliseconds. An outage
+ * has moved the deadline (E7), and no answer says by how much. Each attempt is a record, so they thin out.
+ */
+export const outagePauseMs = (overdueMs: number): number => Math.min(Math.floor(overdueMs / 2), 3_600_000)
