@@ -6,7 +6,7 @@ import type { Digest } from '../../proto/hash.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
-import { ownService, silentMs } from '../shared/http.ts'
+import { type CallLimits, ownService, silentMs, wholeStoreMs } from '../shared/http.ts'
 import { interruptible, unlessAborted } from '../shared/interrupt.ts'
 import { isDigest } from '../shared/payment.ts'
 import { atMost } from '../shared/timers.ts'
@@ -93,10 +93,12 @@ export function closeChannel(whose: Whose, given: string | undefined, options: C
   return withChannels(whose, async (channels, interrupted) => {
     const channel = await channels.named(given)
     const status = await closed(channels, channel, options.alone, interrupted).catch(error => {
-      if (!interrupted.aborted) throw error
-      throw new MupibError('stopped', 'the close was interrupted, and may have been begun', {
-        hint: `mupib channel close ${channel}${options.alone ? ' --alone' : ''}`,
-      })
+      const hint = `mupib channel close ${channel}${options.alone ? ' --alone' : ''}`
+      if (interrupted.aborted)
+        throw new MupibError('stopped', 'the close was interrupted, and may have been begun', { hint })
+      const failure = toMupibError(error)
+      if (failure.code !== 'timeout' || failure.hint !== undefined) throw error
+      throw new MupibError('timeout', `${failure.message}; the close may have been begun`, { hint })
     })
     if (!options.wait || status.state === 'settled') return status
     return unlessAborted(interrupted, channels.settled(channel))
@@ -154,15 +156,14 @@ async function update(
 ): Promise<void> {
   const open = which.filter(channel => channels.store.certified(channel)?.status.state !== 'settled')
   let unasked = open.length
-  const askAll = async (): Promise<void> => {
-    for (const channel of open) {
-      const failure = await channels.ask(channel).then(() => undefined, toMupibError)
-      // these are answers, about a draft
-      if (!failure || isUnopened(failure)) unasked -= 1
-    }
+  const ask = async (channel: Digest): Promise<void> => {
+    const failure = await channels.ask(channel).then(() => undefined, toMupibError)
+    // these are answers, about a draft
+    if (!failure || isUnopened(failure)) unasked -= 1
   }
   if (open.length > 0) await atMost(silentMs, channels.hearNews())
-  await atMost(silentMs, askAll())
+  // all at once: a silent relay costs each of them seconds, and a draft all the time there is
+  await atMost(silentMs, Promise.all(open.map(ask)))
   if (unasked > 0) onGap(`no bank or auditor has answered for ${unasked} of the channels, whose state may have changed`)
 }
 
@@ -193,7 +194,13 @@ export async function showChannel(
 }
 
 /** Calls a vendor's running till. Throws `refused`, `unreachable`. */
-function askVendor<T>(dir: string, vendor: string, method: 'GET' | 'POST', path: string): Promise<T> {
+function askVendor<T>(
+  dir: string,
+  vendor: string,
+  method: 'GET' | 'POST',
+  path: string,
+  limits?: CallLimits,
+): Promise<T> {
   const home = openVendorHome(dir, vendor)
   if (!home.own.channels)
     throw new MupibError('refused', `${vendor} takes no channels`, { hint: 'its config.json has no "channels"' })
@@ -202,7 +209,7 @@ function askVendor<T>(dir: string, vendor: string, method: 'GET' | 'POST', path:
     throw new MupibError('unreachable', `the vendor ${vendor} does not run`, {
       hint: `mupib vendor serve --vendor ${vendor} starts it`,
     })
-  return ownService(identityOf(home), running.http)(method, path)
+  return ownService(identityOf(home), running.http, limits)(method, path)
 }
 
 /** Returns the channels of a vendor whose till is running, or the one that is named. Throws `unreachable`, `not_found`. */
@@ -212,7 +219,9 @@ export async function vendorChannels(
   given?: string,
 ): Promise<readonly VendorChannelJson[]> {
   if (given !== undefined && isDigest(given)) return [await askVendor(dir, vendor, 'GET', `/channels/${given}`)]
-  const told = await askVendor<{ readonly channels: readonly VendorChannelJson[] }>(dir, vendor, 'GET', '/channels')
+  const told = await askVendor<{ readonly channels: readonly VendorChannelJson[] }>(dir, vendor, 'GET', '/channels', {
+    limitMs: wholeStoreMs,
+  })
   if (given === undefined) return told.channels
   const found = told.channels.filter(({ channel }) => channel.startsWith(given))
   if (found.length === 1) return found

@@ -59,6 +59,8 @@ export interface Paid extends Progress {
 
 /** How long to wait at the end for units already paid for, in milliseconds. */
 const lastUnitsMs = 5_000
+/** A rate makes up for a delay of this much, but not for an outage: nobody wants to pay for that time. */
+const catchUpMs = 1_000
 
 /** How long a vendor may take to agree to a close, or to serve the next unit before that, in milliseconds. */
 const agreementMs = 15_000
@@ -189,6 +191,8 @@ class Run {
   readonly #startedAt = performance.now()
   readonly #latencies: number[] = []
   readonly #madeBefore: number
+  /** When the next payment is due, if there is a rate. */
+  #nextAt = this.#startedAt
   #begun = 0
   #served = 0
   #ended: string | null = null
@@ -225,9 +229,11 @@ class Run {
   async #payOn(over: AbortSignal): Promise<void> {
     const { rate } = this.#options
     while (this.#begun < this.total && !over.aborted && this.#ended === null) {
-      const place = this.#begun++
+      this.#begun += 1
       if (rate !== undefined) {
-        const dueMs = this.#startedAt + (place * 1000) / rate - performance.now()
+        const dueAt = Math.max(this.#nextAt, performance.now() - catchUpMs)
+        this.#nextAt = dueAt + 1000 / rate
+        const dueMs = dueAt - performance.now()
         // a longer timer would fire at once
         if (dueMs > 0) await pause(Math.min(dueMs, 2 ** 31 - 1), undefined, { signal: over }).catch(() => {})
         if (over.aborted) return

@@ -852,6 +852,47 @@ describe('a channel of a wallet', () => {
     expect(await showChannel(pair.whose, channel)).toMatchObject({ state: 'settled' })
   })
 
+  it('is settled through an auditor by a till whose claim is too late, while its bank is away', async () => {
+    const pair = await Pair.start()
+    await pair.world.auditor(100)
+    const channel = await pair.open(100)
+    await pair.pay(2)
+    await pair.till.stop()
+    await pair.world.bank.channels.stop()
+    pair.world.address('bank', 'http://127.0.0.1:1')
+    const own = await WalletChannels.open(openWalletHome(pair.dir), new AbortController().signal)
+    onTestFinished(() => own.close())
+    const claim = { form: 'client', index: 0, client: signClose(channel, 'client', 0, own.home.key) } as const
+    const { status } = await own.ledger.close(channel, own.terms(channel), claim)
+    await until(() => Date.now() > status.windowEnd)
+    pair.till = await pair.world.openTill(pair.till.till.home.dir)
+    await eventually(async () => expect(await pair.till.channels!.show(channel)).toMatchObject({ paid: 0n }), 10_000)
+  })
+
+  it('is asked about although nobody answers for another one', async () => {
+    const pair = await Pair.start()
+    for (const payments of [1, 2]) await pair.open(payments)
+    const { promise: second, resolve } = withResolvers()
+    vi.spyOn(WalletChannels.prototype, 'ask')
+      .mockReturnValueOnce(second as never)
+      .mockImplementationOnce(async () => resolve() as never)
+    const onGap = vi.fn()
+    await showChannels(pair.whose, onGap)
+    expect(onGap).not.toHaveBeenCalled()
+  })
+
+  it('does not make up for an outage if it is paid at a rate', async () => {
+    const pair = await Pair.start()
+    await pair.open(100)
+    const now = performance.now.bind(performance)
+    vi.spyOn(ChannelClient.prototype, 'pay')
+      .mockResolvedValue(undefined as never)
+      .mockImplementationOnce(
+        async () => vi.spyOn(performance, 'now').mockImplementation(() => now() + 3_600_000) as never,
+      )
+    expect((await pair.pay(100, { rate: 1 / 60, seconds: 0.3 })).served).toBe(2)
+  })
+
   it('is known as settled by a vendor that goes back to the key that it was opened with', async () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)
