@@ -7,6 +7,7 @@ import {
   type Publication,
   type SignedRecord,
   signRecord,
+  unnumbered,
   verifyRecord,
 } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
@@ -506,6 +507,33 @@ it.each(['inFlightRecords', 'inFlightBytes'] as const)(
     expect(await answers).toMatchObject([{ digest: first.digest }, { digest: second.digest }])
   },
 )
+
+it('sends claims ahead of the records that it holds back, as far as their reserve goes', async () => {
+  const { net, client } = await setUp()
+  const usual = { ...clientSettings }
+  Object.assign(clientSettings, { inFlightRecords: 1 })
+  onTestFinished(() => void Object.assign(clientSettings, usual))
+  const first = publication(net)
+  const { network, signer } = first.record
+  const close = {
+    kind: 'channelClose',
+    network,
+    signer,
+    ...unnumbered,
+    channel: first.digest,
+    claim: { form: 'settle' },
+  } as const
+  const claims = [1, 2].map(nonce => signRecord({ ...close, nonce }, keyOf('bank')))
+  const records = [first, publication(net, 2, first.digest), ...claims]
+  net.ledger.isHolding = true
+  const answers = Promise.all(records.map(record => client.submit(record)))
+  await until(() => [first, claims[0]!].every(({ digest }) => net.ledger.isHeld(digest)))
+  await client.height()
+  expect(records.map(({ digest }) => net.ledger.isHeld(digest))).toEqual([true, false, true, false])
+  net.ledger.release()
+  const [, second, , lastClaim] = await answers
+  expect(lastClaim!.height).toBeLessThan(second!.height)
+})
 
 it('holds no record back behind repetitions of another while there is room', async () => {
   const { net, client } = await setUp()

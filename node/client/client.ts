@@ -49,6 +49,8 @@ export const networkTagOf = (network: Digest): string => network.slice(0, 16)
 
 const status = 0
 
+type Line = 'claims' | 'others'
+
 class Client implements LedgerClient, RequestContext {
   readonly faults: number
   readonly quorum: number
@@ -66,7 +68,8 @@ class Client implements LedgerClient, RequestContext {
   readonly #submissions = new Map<Digest, Submission>()
   /** What was submitted in this turn of the event loop. */
   #fresh: Submission[] = []
-  readonly #waiting: (() => void)[] = []
+  /** Submissions that wait for room. A claim has a deadline, and an outage leaves a long line of others. */
+  readonly #waiting: Record<Line, (() => void)[]> = { claims: [], others: [] }
   readonly #readyWaiters = new Set<{ count: number; resolve: () => void; reject: (error: Error) => void }>()
   readonly #book: AddressBook
   #bytesInFlight = 0
@@ -163,7 +166,7 @@ class Client implements LedgerClient, RequestContext {
     if (request instanceof Submission && this.#submissions.delete(request.record.digest)) {
       this.#recordsInFlight -= 1
       this.#bytesInFlight -= countedBytes(request.record)
-      if (this.#hasRoom()) this.#waiting.shift()?.()
+      this.#wakeNext()
     }
     if (this.#requests.size === 0) {
       clearInterval(this.#timer)
@@ -211,18 +214,25 @@ class Client implements LedgerClient, RequestContext {
     if (frame.id !== status) this.#requests.get(frame.id)?.receive(link, frame)
   }
 
-  #hasRoom(): boolean {
-    const { inFlightRecords, inFlightBytes } = clientSettings
-    return this.#recordsInFlight < inFlightRecords && this.#bytesInFlight < inFlightBytes
+  #hasRoom(line: Line): boolean {
+    const { inFlightRecords, inFlightBytes, claimsReserve } = clientSettings
+    const fullness = Math.max(this.#recordsInFlight / inFlightRecords, this.#bytesInFlight / inFlightBytes)
+    return fullness < (line === 'claims' ? 1 + claimsReserve : 1)
+  }
+
+  #wakeNext(): void {
+    const line = this.#waiting.claims.length > 0 ? 'claims' : 'others'
+    if (this.#hasRoom(line)) this.#waiting[line].shift()?.()
   }
 
   async submit(record: SignedRecord): Promise<VerifiedAnswer> {
-    while (!this.#hasRoom() && !this.#isClosed && !this.#submissions.has(record.digest))
-      await new Promise<void>(resolve => this.#waiting.push(resolve))
+    const line = record.record.kind === 'channelClose' ? 'claims' : 'others'
+    while (!this.#hasRoom(line) && !this.#isClosed && !this.#submissions.has(record.digest))
+      await new Promise<void>(resolve => this.#waiting[line].push(resolve))
     this.#checkOpen()
     const { answered } = this.#submissions.get(record.digest) ?? this.#addSubmission(record)
     // whoever waited behind this one may fit as well
-    if (this.#hasRoom()) this.#waiting.shift()?.()
+    this.#wakeNext()
     return answered
   }
 
@@ -321,7 +331,7 @@ class Client implements LedgerClient, RequestContext {
     for (const request of this.#requests.values()) request.stop(error)
     this.#requests.clear()
     this.#submissions.clear()
-    for (const wake of this.#waiting.splice(0)) wake()
+    for (const wake of Object.values(this.#waiting).flatMap(line => line.splice(0))) wake()
     await Promise.all(this.#links.map(link => link.close()))
     await this.#host.stop()
   }
