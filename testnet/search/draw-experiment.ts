@@ -7,6 +7,7 @@ import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour }
 import { validatorNames } from '../network/folders.ts'
 import { feignedLagFrom, withClientLinks, withFeignedLag } from './client-links.ts'
 import { withOtherLoad } from './loads.ts'
+import { inSlowMotion, slowMotionFrom } from './slow-motion.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
 import { keyAndStoreFrom, once, withKeyAndStoreLost, withTwists } from './twists.ts'
 
@@ -42,6 +43,7 @@ interface Named {
 
 /** Draws the experiment of a seed. At most f validators lie or lose their stores. */
 export function drawExperiment(seed: number): Manifest {
+  if (seed >= slowMotionFrom) return inSlowMotion(seed, drawExperiment(seed % slowMotionFrom))
   const random = new Random(seed).fork(77)
   const count = random.pick([4, 4, 4, 4, 5, 7])
   const kind = drawKind(random, seed)

@@ -28,9 +28,12 @@ export interface WholeOptions {
   readonly print?: ((line: string) => void) | undefined
 }
 
-/** Ten times what a usual schedule takes. Every validator sends its votes to every other, and a crowd has twice the work. */
-const eventsMaxOf = ({ network, load }: Manifest): number =>
-  (load.users > 4 ? 25_000 : 12_500) * network.validators ** 2
+/**
+ * Ten times what a usual schedule takes, for each minute of faults. Every validator sends its votes to every other, and a
+ * crowd has twice the work.
+ */
+const eventsMaxOf = ({ network, load, phases }: Manifest): number =>
+  (load.users > 4 ? 25_000 : 12_500) * network.validators ** 2 * Math.max(1, phases.faults / 60_000)
 
 /** Runs the schedule of a seed to its end. */
 export const runWholeSchedule = (seed: number, options?: WholeOptions): Promise<WholeResult> =>

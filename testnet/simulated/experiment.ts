@@ -54,7 +54,8 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
   process.on('unhandledRejection', onError).on('uncaughtException', onError)
   try {
     const { warmUp, faults, settle, rest = 0 } = manifest.phases
-    const until = warmUp + faults + settle + rest + othersMs
+    const { each = 0, lasts = 0, window = 0 } = manifest.load.channels ?? {}
+    const until = warmUp + faults + settle + rest + each * (lasts + window) + othersMs
     const isDone = (): boolean => result !== undefined || failure !== undefined
     await scheduler.run({ until, eventsMax: options.eventsMax ?? Number.POSITIVE_INFINITY, isDone })
   } finally {

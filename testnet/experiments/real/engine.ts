@@ -59,7 +59,6 @@ interface RealOptions extends EngineOptions {
 
 /** Everything that a run is made of once it stands. */
 export interface RealRun extends FaultContext {
-  readonly manifest: Manifest
   readonly network: RunningNetwork
   readonly observer: Observer
   readonly probes: Probes

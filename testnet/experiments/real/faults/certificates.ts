@@ -15,21 +15,23 @@ import { openAccounts } from '../../../network/accounts.ts'
 import { type Actor, editConfig } from '../../../network/folders.ts'
 import { acceptAuditor } from '../../../network/vendors.ts'
 import { pause } from '../../../shared/waiting.ts'
+import type { Manifest } from '../../manifest.ts'
 import { bringBack } from '../healing.ts'
 import { type Begin, type FaultContext, nothingToEnd } from './fault.ts'
 
-const authorityLimitMs = 60_000
+/** An operator waits until the faults are over, and a minute more. */
+const patienceMs = ({ phases }: Manifest): number => phases.faults + 60_000
 
 type Asking = Parameters<typeof authority.revoke>[0]
 
 /** Has the authority decide about a member, after what was asked before. Without a quorum it takes until there is one again: no fault waits for that. */
 function decide(
-  { field, progress, recorder, signal }: FaultContext,
+  { manifest, field, progress, recorder, signal }: FaultContext,
   member: string,
   what: string,
   work: (asking: Asking) => Promise<string>,
 ): void {
-  const asking = { dir: field.files.dir, limitMs: authorityLimitMs, progress: () => {} }
+  const asking = { dir: field.files.dir, limitMs: patienceMs(manifest), progress: () => {} }
   // a command that another one overtook says to repeat it
   const ask = (): Promise<string> =>
     work(asking).catch(async (error: unknown) => {
@@ -115,12 +117,13 @@ function keepFormerKey({ folder, keyFile, configFile }: Actor, file: string): vo
 }
 
 /** A bank, an auditor or a vendor goes on with a new key, and with its store. */
-async function replaceKey({ field, random, signal }: FaultContext, asking: Asking, name: string): Promise<void> {
+async function replaceKey(context: FaultContext, asking: Asking, name: string): Promise<void> {
+  const { field, random } = context
   const { kind, folder } = field.actor(name)
   const out = path.join(folder, `new-${random.word()}`)
   await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, ...month })
   if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
-  else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), signal)
+  else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), context)
   if (kind === 'vendor') field.newAccounts.add(field.actor(name))
   await field.restart(name, () => {
     // only now: another fault may have started it with the old key meanwhile, and must not wait long for that
@@ -132,12 +135,12 @@ async function replaceKey({ field, random, signal }: FaultContext, asking: Askin
 
 /** A user goes on with a new key in an empty wallet. So does the old wallet, as it would in the hands of a thief. */
 async function replaceWallet(context: FaultContext, asking: Asking, name: string): Promise<void> {
-  const { purchases, random, signal } = context
+  const { purchases, random } = context
   const label = `${name}-${random.word()}`
   const out = folderOf(context, label)
   await authority.issue(asking, name, { role: 'user', out, ...month })
   fs.copyFileSync(path.join(folderOf(context, name), 'config.json'), path.join(out, 'config.json'))
-  await insist(() => purchases.addUser(label), signal)
+  await insist(() => purchases.addUser(label), context)
 }
 
 export const admit: Begin<'admit'> = async (context, { member }) => {
@@ -192,8 +195,8 @@ export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, acc
 }
 
 /** Repeats a step of an operator while somebody whom it needs is away. */
-async function insist(step: () => Promise<void>, signal: AbortSignal): Promise<void> {
-  const endsAt = performance.now() + authorityLimitMs
+async function insist(step: () => Promise<void>, { manifest, signal }: FaultContext): Promise<void> {
+  const endsAt = performance.now() + patienceMs(manifest)
   for (let failure = await step().catch(unlessBug); failure; failure = await step().catch(unlessBug)) {
     if (signal.aborted || performance.now() > endsAt) throw failure
     await pause(againMs, signal)
@@ -202,21 +205,21 @@ async function insist(step: () => Promise<void>, signal: AbortSignal): Promise<v
 
 /** The steps of docs/operators.md, and then a new user. */
 export const join: Begin<'join'> = async (context, { member }) => {
-  const { field, purchases, signal } = context
+  const { field, purchases } = context
   decide(context, member, 'admission', async asking => {
     const actor = field.actor(member)
     const { height } = await authority.admit(asking, actor.certificateFile, {})
-    await insist(() => openAccounts(field.files, [actor]), signal)
+    await insist(() => openAccounts(field.files, [actor]), context)
     field.newAccounts.add(actor)
-    await insist(() => field.join(member), signal)
+    await insist(() => field.join(member), context)
     const accept = async (vendor: Actor): Promise<void> => {
       // nobody tells a revoked till of the newcomer, so it would not start again
       if (field.revoked.has(vendor.name)) return
       const refusal = await field.restart(vendor.name, () => acceptAuditor(vendor, member))
       if (refusal) throw refusal
     }
-    await Promise.all(field.files.vendors.map(vendor => insist(() => accept(vendor), signal)))
-    await insist(() => purchases.addUser(`${member}-user-1`, member), signal)
+    await Promise.all(field.files.vendors.map(vendor => insist(() => accept(vendor), context)))
+    await insist(() => purchases.addUser(`${member}-user-1`, member), context)
     return `${member} has been a member since height ${height}`
   })
   return { nodes: [member], text: `${member} joins`, end: nothingToEnd }

@@ -3,13 +3,14 @@
 import type { Market } from '../../../load/market.ts'
 import type { PurchaseLoad } from '../../../load/purchase-load.ts'
 import type { SeededRandom } from '../../../shared/random.ts'
-import type { Action, ActionName } from '../../manifest.ts'
+import type { Action, ActionName, Manifest } from '../../manifest.ts'
 import type { Disks } from '../disks.ts'
 import type { Field } from '../field.ts'
 import type { Recorder } from '../recorder.ts'
 import type { LinkBook } from './link-book.ts'
 
 export interface FaultContext {
+  readonly manifest: Manifest
   readonly field: Field
   readonly links: LinkBook
   readonly disks: Disks

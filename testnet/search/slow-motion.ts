@@ -1,0 +1,44 @@
+// Schedules whose faults last for minutes. Other schedules are over before most timeouts of the programs run out, and
+// before their pauses have grown.
+import { Random } from '../../consensus/random.ts'
+import type { Fault, Manifest } from '../experiments/manifest.ts'
+import { isSlowRun } from './twists.ts'
+
+/** From this seed on, a schedule is that of a seed so much lower, in slow motion. */
+export const slowMotionFrom = 10_000_000
+
+/** These keep processes busy for as long as they last. */
+const busy: readonly Fault['action'][] = ['flood', 'flap', 'slowCpu', 'stealKey']
+
+/** Stretches faults and load alike, so that there are hardly more payments to simulate. The programs keep their times. */
+export function inSlowMotion(seed: number, manifest: Manifest): Manifest {
+  const { network, load, phases, faults } = manifest
+  if (isSlowRun(manifest) || network.processors !== undefined) return manifest
+  const factor = Math.ceil(new Random(seed).fork(96).pick([60_000, 150_000, 300_000]) / phases.faults)
+  const stretch = <Ms extends number | undefined>(ms: Ms): Ms => (ms && ms * factor) as Ms
+  const stretched = (fault: Fault): Fault => ({
+    ...fault,
+    at: stretch(fault.at),
+    lasts: busy.includes(fault.action) ? (fault.lasts ?? phases.faults - fault.at) : stretch(fault.lasts),
+    every: stretch(fault.every),
+    ...('validFor' in fault && { validFor: stretch(fault.validFor) }),
+  })
+  const faultsMs = stretch(phases.faults)
+  const channels = load.channels && {
+    ...load.channels,
+    rate: load.channels.rate / factor,
+    // a window that has outlasted the faults still does
+    window: load.channels.window > phases.faults ? faultsMs + 60_000 : load.channels.window,
+    lasts: load.channels.lasts + faultsMs + 60_000,
+  }
+  // probes show how soon the ledger is back
+  const rates = { rate: (2 * load.rate) / factor, probes: 0.15 }
+  return {
+    ...manifest,
+    // tokens that expire during an outage are lost, as documented
+    network: { ...network, tokenLife: undefined },
+    load: { ...load, ...rates, stock: stretch(load.stock), channels },
+    phases: { ...phases, warmUp: 15_000, faults: faultsMs, settle: 60_000 },
+    faults: faults.map(stretched),
+  }
+}
