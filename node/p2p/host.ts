@@ -229,7 +229,7 @@ class Connections {
     const known = this.#byPeer.get(peerId) ?? []
     this.#byPeer.set(peerId, [...known, connection])
     // A peer dials only if it has no connection, so an earlier one that it dialled is dead. If both sides dialled at
-    // once, both connections stay: closing one would make the peers flap, and keeping it costs a ping every 30 s.
+    // once, both connections stay: closing one would make the peers flap, and keeping it costs only pings.
     if (connection.direction === 'inbound') {
       for (const earlier of known)
         if (earlier.direction === 'inbound') earlier.abort(new Error('replaced by a newer connection'))
