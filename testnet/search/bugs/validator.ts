@@ -156,4 +156,9 @@ export const validatorBugs: readonly PlantedBug[] = [
       'if (this.#reportedUpTo.has(link) && !BUG) this.#replace(link)',
     ),
   ),
+  bug(
+    'pauses-uncapped',
+    'the pauses between attempts go on doubling',
+    change('node/p2p/backoff.ts', 'Math.min(capMs, ', 'Math.min(BUG ? Infinity : capMs, '),
+  ),
 ]
