@@ -47,6 +47,14 @@ const agree = (parts: Partial<ChannelTerms> = {}): TestChannel => {
   return createTestChannel(keys, { ...facts, ...parts })
 }
 
+/** Opens a channel at the bank, and waits until the auditor knows. */
+async function openChannel(): Promise<TestChannel> {
+  const agreed = agree()
+  await world.bank.openChannel(agreed)
+  await eventually(() => expect(auditor.channels.book.show(agreed.channel).status?.state).toBe('open'))
+  return agreed
+}
+
 /** Makes a bank or an auditor drop all records of a kind, so that no validator receives them. */
 function dropFrom({ home }: Bank | Auditor, kind: RecordKind): void {
   for (const validator of world.net.validators)
@@ -149,10 +157,8 @@ it("tells the ledger's refusal of an opening", async () => {
 })
 
 it('makes one record of a claim that is repeated while the ledger stands still, and keeps no abandoned request', async () => {
-  const channel = agree()
+  const channel = await openChannel()
   const { book } = auditor.channels
-  await world.bank.openChannel(channel)
-  await eventually(() => expect(book.show(channel.channel).status?.state).toBe('open'))
   world.net.ledger.isHolding = true
   const [close, submit] = [vi.spyOn(book, 'close'), vi.spyOn(book, 'submit')]
   const claim = (index: number, limits?: CallLimits) =>
@@ -176,10 +182,8 @@ it('makes one record of a claim that is repeated while the ledger stands still, 
 })
 
 it('asks ever more seldom whether a window that outages have extended is over, and not from the reserve for claims', async () => {
-  const channel = agree()
+  const channel = await openChannel()
   const { book } = auditor.channels
-  await world.bank.openChannel(channel)
-  await eventually(() => expect(book.show(channel.channel).status?.state).toBe('open'))
   const submit = vi
     .spyOn(book, 'submit')
     .mockImplementation(async () => ({ verdict: { refusal: 'too_early' }, time: Date.now(), height: 0 }) as never)

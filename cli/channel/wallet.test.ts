@@ -869,6 +869,21 @@ describe('a channel of a wallet', () => {
     await eventually(async () => expect(await pair.till.channels!.show(channel)).toMatchObject({ paid: 0n }), 10_000)
   })
 
+  it('waits for a silent relay little longer than a long poll takes', async () => {
+    const pair = await Pair.start()
+    const ledger = new ChannelLedger(openWalletHome(pair.dir), 'bank', [], new AbortController().signal)
+    pair.world.address('bank', await silentFor(35_000))
+    await expect(ledger.news({ name: 'bank', role: 'bank' }, 0)).rejects.toMatchObject({ code: 'timeout' })
+  })
+
+  it('says how to go on if its close gets no answer', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    vi.spyOn(ChannelLedger.prototype, 'close').mockRejectedValue(new MupibError('timeout', 'no answer'))
+    const closing = closeChannel(pair.whose, channel, { alone: true, wait: false })
+    await expect(closing).rejects.toMatchObject({ code: 'timeout', hint: `mupib channel close ${channel} --alone` })
+  })
+
   it('is asked about although nobody answers for another one', async () => {
     const pair = await Pair.start()
     for (const payments of [1, 2]) await pair.open(payments)
@@ -887,10 +902,8 @@ describe('a channel of a wallet', () => {
     const now = performance.now.bind(performance)
     vi.spyOn(ChannelClient.prototype, 'pay')
       .mockResolvedValue(undefined as never)
-      .mockImplementationOnce(
-        async () => vi.spyOn(performance, 'now').mockImplementation(() => now() + 3_600_000) as never,
-      )
-    expect((await pair.pay(100, { rate: 1 / 60, seconds: 0.3 })).served).toBe(2)
+      .mockImplementationOnce(async () => vi.spyOn(performance, 'now').mockImplementation(() => now() + 6_000) as never)
+    expect((await pair.pay(100, { rate: 0.5, seconds: 0.3 })).served).toBe(2)
   })
 
   it('is known as settled by a vendor that goes back to the key that it was opened with', async () => {

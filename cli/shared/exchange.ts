@@ -69,11 +69,8 @@ export async function exchange(request: HttpRequest): Promise<HttpReply> {
     timer = setTimeout(() => {
       // A suspended process received nothing meanwhile, so wait again.
       if (performance.now() - start > limitMs + suspendedMsMin) waitFrom(performance.now())
-      else
-        end(
-          'timeout',
-          `${url} ${sent?.socket?.connecting ? 'takes no connection' : 'took the request and did not answer'}`,
-        )
+      else if (sent?.socket?.connecting) end('timeout', `${url} takes no connection`)
+      else end('timeout', `${url} took the request and did not answer`)
     }, limitMs)
   }
   waitFrom(performance.now())
