@@ -9,6 +9,7 @@ import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { Accomplice } from '../../../load/accomplice.ts'
 import { Baiter } from '../../../load/baiter.ts'
+import { floodClient } from '../../../load/flood-records.ts'
 import { useStolenKey } from '../../../load/key-thief.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
@@ -61,7 +62,8 @@ const certificateIn = (folder: string): string => path.join(folder, 'certificate
 
 export const revoke: Begin<'revoke'> = async (context, { member }) => {
   decide(context, member, 'revocation', async asking => {
-    const named = isMember(member) ? member : certificateIn(folderOf(context, member))
+    // a name does not say which key is meant if there were several; the flooder has only one, and no folder
+    const named = member === floodClient ? member : certificateIn(folderOf(context, member))
     const { height } = await authority.revoke(asking, named, 'experiment')
     context.field.revoked.add(member)
     context.recorder.see({ type: 'revoked', party: member })
