@@ -139,7 +139,8 @@ export class ChannelShopper {
         this.#channels.goOn(channel).catch(error => {
           // a revoked till will never serve it, but the channel is open and has to end
           const certified = this.#channels.store.certified(channel)
-          if (certified && toMupibError(error).code === 'certificate_dead') return certified
+          const { code, fields } = toMupibError(error)
+          if (certified && (fields.fault ?? code) === 'certificate_dead') return certified
           throw error
         }),
     )
