@@ -86,9 +86,9 @@ function redemptionCheck(audit: AuditRows, bank: string, booked: readonly Booked
   const sums = new Map<string, bigint>()
   for (const { record, amount } of booked) sums.set(record, (sums.get(record) ?? 0n) + BigInt(amount))
   const redemptions = [...sums]
-    .map(([record, amount]): Row => [record, String(amount)])
     // the bank shows more than is due until it has repaid the holder
-    .filter(([record, amount]) => !due.has(record) || BigInt(amount) < BigInt(due.get(record)!))
+    .filter(([record, amount]) => !due.has(record) || amount < BigInt(due.get(record)!))
+    .map(([record, amount]): Row => [record, String(amount)])
   return compare(`${bank} has paid for what was redeemed`, 'block', redeemed('redeemed'), redemptions)
 }
 

@@ -27,8 +27,9 @@ export class OpenClaims {
   ): Promise<VerifiedAnswer> {
     return new Promise((resolve, reject) => {
       const name = `${caller}/${channel}/${claim.form}`
-      const open = this.#open.get(name) ?? this.#add(name, claim, submit())
-      if (!bytesEqual(encodeClaim(open.claim), encodeClaim(claim))) throw claimUnderWay()
+      const known = this.#open.get(name)
+      if (known && !bytesEqual(encodeClaim(known.claim), encodeClaim(claim))) throw claimUnderWay()
+      const open = known ?? this.#add(name, claim, submit())
       hungUp?.throwIfAborted()
       open.waiting.add(resolve)
       hungUp?.addEventListener('abort', () => {
