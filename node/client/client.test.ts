@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import {
@@ -489,13 +490,18 @@ describe('recordBytes', () => {
   })
 })
 
+const usualLimits = { ...clientSettings }
+
+function setLimits(changed: Readonly<Record<string, number>>): void {
+  Object.assign(clientSettings, usualLimits, changed)
+  onTestFinished(() => void Object.assign(clientSettings, usualLimits))
+}
+
 it.each(['inFlightRecords', 'inFlightBytes'] as const)(
   'holds records back beyond %s, until an answer makes room',
   async limit => {
     const { net, client } = await setUp()
-    const usual = { ...clientSettings }
-    Object.assign(clientSettings, { [limit]: 1 })
-    onTestFinished(() => void Object.assign(clientSettings, usual))
+    setLimits({ [limit]: 1 })
     const first = publication(net)
     const second = publication(net, 2, first.digest)
     net.ledger.isHolding = true
@@ -508,43 +514,48 @@ it.each(['inFlightRecords', 'inFlightBytes'] as const)(
   },
 )
 
-it('sends claims ahead of the records that it holds back, as far as their reserve goes', async () => {
+it('keeps the order of a backlog if several answers come at once', async () => {
   const { net, client } = await setUp()
-  const usual = { ...clientSettings }
-  Object.assign(clientSettings, { inFlightRecords: 1 })
-  onTestFinished(() => void Object.assign(clientSettings, usual))
+  setLimits({ inFlightRecords: 8 })
+  const records = [publication(net)]
+  while (records.length < 64) records.push(publication(net, records.length + 1, records.at(-1)!.digest))
+  const answers = await Promise.all(records.map(record => client.submit(record)))
+  expect(answers.filter(({ verdict }) => verdict.refusal)).toEqual([])
+})
+
+it('has separate room for claims, and none of it for settlements', async () => {
+  const { net, client } = await setUp()
+  setLimits({ inFlightRecords: 1 })
   const first = publication(net)
   const { network, signer } = first.record
-  const close = {
-    kind: 'channelClose',
-    network,
-    signer,
-    ...unnumbered,
-    channel: first.digest,
-    claim: { form: 'settle' },
-  } as const
-  const claims = [1, 2].map(nonce => signRecord({ ...close, nonce }, keyOf('bank')))
-  const records = [first, publication(net, 2, first.digest), ...claims]
-  net.ledger.isHolding = true
-  const answers = Promise.all(records.map(record => client.submit(record)))
-  await until(() => [first, claims[0]!].every(({ digest }) => net.ledger.isHeld(digest)))
-  await client.height()
-  expect(records.map(({ digest }) => net.ledger.isHeld(digest))).toEqual([true, false, true, false])
-  net.ledger.release()
-  const [, second, , lastClaim] = await answers
-  expect(lastClaim!.height).toBeLessThan(second!.height)
+  const close = (nonce: number, claim: ChannelClaim): SignedRecord =>
+    signRecord(
+      { kind: 'channelClose', network, signer, ...unnumbered, channel: first.digest, claim, nonce },
+      keyOf('bank'),
+    )
+  const claim = { form: 'client', index: 0, client: new Uint8Array(64) } as const
+  for (const records of [
+    [first, close(1, { form: 'settle' }), close(2, claim), close(3, claim)],
+    [close(4, claim), close(5, claim), publication(net, 2, first.digest), close(6, { form: 'settle' })],
+  ]) {
+    net.ledger.isHolding = true
+    const answers = Promise.all(records.map(record => client.submit(record)))
+    await until(() => net.ledger.waitingRecords >= 2)
+    await client.height()
+    expect(records.map(({ digest }) => net.ledger.isHeld(digest))).toEqual([true, false, true, false])
+    net.ledger.release()
+    await answers
+  }
 })
 
 it('holds no record back behind repetitions of another while there is room', async () => {
   const { net, client } = await setUp()
-  const usual = { ...clientSettings }
-  onTestFinished(() => void Object.assign(clientSettings, usual))
   const first = publication(net)
   const second = publication(net, 2, first.digest)
   const third = publication(net, 3, second.digest)
-  Object.assign(clientSettings, { inFlightRecords: 1 })
+  setLimits({ inFlightRecords: 1 })
   const answers = [first, second, second, third].map(record => client.submit(record))
-  Object.assign(clientSettings, usual)
+  setLimits({})
   await answers[0]
   net.ledger.isHolding = true
   await until(() => net.ledger.isHeld(third.digest))

@@ -49,7 +49,15 @@ export const networkTagOf = (network: Digest): string => network.slice(0, 16)
 
 const status = 0
 
-type Line = 'claims' | 'others'
+/** What is in flight, within a part of the limits, and what waits for room, oldest first. */
+interface Line {
+  readonly part: number
+  records: number
+  bytes: number
+  readonly waiting: (() => void)[]
+}
+
+const createLine = (part: number): Line => ({ part, records: 0, bytes: 0, waiting: [] })
 
 class Client implements LedgerClient, RequestContext {
   readonly faults: number
@@ -68,12 +76,10 @@ class Client implements LedgerClient, RequestContext {
   readonly #submissions = new Map<Digest, Submission>()
   /** What was submitted in this turn of the event loop. */
   #fresh: Submission[] = []
-  /** Submissions that wait for room. A claim has a deadline, and an outage leaves a long line of others. */
-  readonly #waiting: Record<Line, (() => void)[]> = { claims: [], others: [] }
+  readonly #claims = createLine(clientSettings.claimsPart)
+  readonly #others = createLine(1)
   readonly #readyWaiters = new Set<{ count: number; resolve: () => void; reject: (error: Error) => void }>()
   readonly #book: AddressBook
-  #bytesInFlight = 0
-  #recordsInFlight = 0
   #lastId = status
   #rotation = 0
   #timer: NodeJS.Timeout | undefined
@@ -164,9 +170,10 @@ class Client implements LedgerClient, RequestContext {
   settle(request: Request): void {
     this.#requests.delete(request.id)
     if (request instanceof Submission && this.#submissions.delete(request.record.digest)) {
-      this.#recordsInFlight -= 1
-      this.#bytesInFlight -= countedBytes(request.record)
-      this.#wakeNext()
+      const line = this.#lineOf(request.record)
+      line.records -= 1
+      line.bytes -= countedBytes(request.record)
+      this.#admit(line)
     }
     if (this.#requests.size === 0) {
       clearInterval(this.#timer)
@@ -214,33 +221,37 @@ class Client implements LedgerClient, RequestContext {
     if (frame.id !== status) this.#requests.get(frame.id)?.receive(link, frame)
   }
 
-  #hasRoom(line: Line): boolean {
-    const { inFlightRecords, inFlightBytes, claimsReserve } = clientSettings
-    const fullness = Math.max(this.#recordsInFlight / inFlightRecords, this.#bytesInFlight / inFlightBytes)
-    return fullness < (line === 'claims' ? 1 + claimsReserve : 1)
+  /** Gives waiting records the room that there is, at once: one that lost its place could be shut out by its successors. */
+  #admit(line: Line): void {
+    const { inFlightRecords, inFlightBytes } = clientSettings
+    while (line.waiting.length > 0 && Math.max(line.records / inFlightRecords, line.bytes / inFlightBytes) < line.part)
+      line.waiting.shift()!()
   }
 
-  #wakeNext(): void {
-    const line = this.#waiting.claims.length > 0 ? 'claims' : 'others'
-    if (this.#hasRoom(line)) this.#waiting[line].shift()?.()
+  /** A claim has a deadline, and an outage leaves a long line of other records. A settlement has none. */
+  #lineOf({ record }: SignedRecord): Line {
+    return record.kind === 'channelClose' && record.claim.form !== 'settle' ? this.#claims : this.#others
   }
 
-  async submit(record: SignedRecord): Promise<VerifiedAnswer> {
-    const line = record.record.kind === 'channelClose' ? 'claims' : 'others'
-    while (!this.#hasRoom(line) && !this.#isClosed && !this.#submissions.has(record.digest))
-      await new Promise<void>(resolve => this.#waiting[line].push(resolve))
-    this.#checkOpen()
-    const { answered } = this.#submissions.get(record.digest) ?? this.#addSubmission(record)
-    // whoever waited behind this one may fit as well
-    this.#wakeNext()
-    return answered
+  submit(record: SignedRecord): Promise<VerifiedAnswer> {
+    return new Promise((resolve, reject) => {
+      const begin = (): void => {
+        if (this.#isClosed) reject(stoppedError())
+        else resolve((this.#submissions.get(record.digest) ?? this.#addSubmission(record)).answered)
+      }
+      if (this.#isClosed || this.#submissions.has(record.digest)) return begin()
+      const line = this.#lineOf(record)
+      line.waiting.push(begin)
+      this.#admit(line)
+    })
   }
 
   #addSubmission(record: SignedRecord): Submission {
     const submission = new Submission(this.#nextId(), record, this)
     this.#submissions.set(record.digest, submission)
-    this.#recordsInFlight += 1
-    this.#bytesInFlight += countedBytes(record)
+    const line = this.#lineOf(record)
+    line.records += 1
+    line.bytes += countedBytes(record)
     if (this.#fresh.push(submission) === 1) setImmediate(() => this.#openFresh())
     return submission
   }
@@ -331,7 +342,7 @@ class Client implements LedgerClient, RequestContext {
     for (const request of this.#requests.values()) request.stop(error)
     this.#requests.clear()
     this.#submissions.clear()
-    for (const wake of Object.values(this.#waiting).flatMap(line => line.splice(0))) wake()
+    for (const { waiting } of [this.#claims, this.#others]) for (const begin of waiting.splice(0)) begin()
     await Promise.all(this.#links.map(link => link.close()))
     await this.#host.stop()
   }

@@ -4,8 +4,8 @@ export const clientSettings = {
   /** Submissions in progress, and their bytes; others wait. Less than a validator's mempool accepts from one client. */
   inFlightRecords: 4_096,
   inFlightBytes: 32 * 1024 * 1024,
-  /** By which part claims on channels may exceed both. */
-  claimsReserve: 1 / 4,
+  /** Claims on channels are counted apart, against this part of both. */
+  claimsPart: 1 / 4,
   /** Bytes that may wait on one session before more is handed to it. */
   sessionBytes: 4 * 1024 * 1024,
   /** Bytes that may wait behind those; more than open requests ever need. Then the session starts anew. */
