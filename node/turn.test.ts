@@ -30,3 +30,14 @@ it('runs so much of one caller at once, in order, and all that others bring', as
   await Promise.all(flood)
   expect(begun).toEqual(['a1', 'a2', 'b1', 'a3', 'a4'])
 })
+
+it('lets work leave while it waits, and gives its turn to the next', async () => {
+  const turns = new TurnOfEach<'all'>()
+  const leaving = new AbortController()
+  const run = (name: string, signal?: AbortSignal) => turns.run('all', async () => name, signal).catch(String)
+  const runs = [run('begun', leaving.signal), run('waiting', leaving.signal), run('next')]
+  leaving.abort('left')
+  runs.push(run('late', leaving.signal))
+  expect(await Promise.all(runs)).toEqual(['begun', 'left', 'next', 'left'])
+  expect(await run('afterwards')).toBe('afterwards')
+})

@@ -28,7 +28,25 @@ export class Turn {
 
 interface KeyTurns {
   running: number
-  readonly waiting: (() => void)[]
+  /** In order of arrival. */
+  readonly waiting: Set<() => void>
+}
+
+function turnIn({ waiting }: KeyTurns, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal?.throwIfAborted()
+    const begin = (): void => {
+      waiting.delete(begin)
+      signal?.removeEventListener('abort', leave)
+      resolve()
+    }
+    const leave = (): void => {
+      waiting.delete(begin)
+      reject(signal?.reason)
+    }
+    waiting.add(begin)
+    signal?.addEventListener('abort', leave)
+  })
 }
 
 /**
@@ -43,16 +61,17 @@ export class TurnOfEach<K> {
     this.#most = most
   }
 
-  async run<T>(key: K, work: () => Promise<T>): Promise<T> {
-    const own = this.#turns.get(key) ?? { running: 0, waiting: [] }
+  /** `signal` ends the wait for a turn, with its reason. Work that has begun goes on. */
+  async run<T>(key: K, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const own = this.#turns.get(key) ?? { running: 0, waiting: new Set() }
     this.#turns.set(key, own)
     if (own.running < this.#most) own.running += 1
-    else await new Promise<void>(resolve => own.waiting.push(resolve))
+    else await turnIn(own, signal)
     try {
       return await work()
     } finally {
       // passes the place on to the next
-      const next = own.waiting.shift()
+      const [next] = own.waiting
       if (next) next()
       else own.running -= 1
       if (own.running === 0) this.#turns.delete(key)

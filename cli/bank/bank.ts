@@ -372,8 +372,8 @@ export class Bank {
   }
 
   /** Takes tokens back. Resolves with the certified verdict on each. Throws like `Returns.takeBack`. */
-  takeBack(given: GivenBack): Promise<Returned> {
-    return this.#returns.takeBack(given)
+  takeBack(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
+    return this.#returns.takeBack(given, hungUp)
   }
 
   /** Pays an auditor for consumed tokens, given the ledger's answers. Throws like `Redemptions.redeem`. */

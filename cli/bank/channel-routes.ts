@@ -24,12 +24,12 @@ export function addChannelRoutes(server: FastifyInstance, bank: Bank): void {
   server.post<{ Body: { terms: string; client: string; vendor: string } }>(
     '/channels',
     { config: { access: ['user'], work: () => channelWork.offer }, schema: openChannel, bodyLimit: bodyLimits.payment },
-    async request => {
+    async (request, reply) => {
       const terms = decodeTerms(fromHex(request.body.terms))
       if (!bytesEqual(terms.client, callerOf(request).facts.publicKey))
         throw new MupibError('wrong_role', 'only its client has a channel opened', { field: 'terms' })
       const signatures = { client: bytesOfHex(request.body.client), vendor: bytesOfHex(request.body.vendor) }
-      return channelToJson(await bank.refusals.guard(request, () => bank.openChannel({ terms, signatures })))
+      return channelToJson(await bank.refusals.guard(reply, () => bank.openChannel({ terms, signatures })))
     },
   )
   addChannelBookRoutes(server, bank.channels, { network: bank.home.network, ...parties })

@@ -1,10 +1,11 @@
 // Makes the refusal of a booking final. Its caller gives up, so neither a recording of that request nor an earlier attempt
 // that was held back may be booked once the money is there, not even after a restart (docs/decisions/signed-http.md).
-import type { FastifyRequest } from 'fastify'
+import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { TurnOfEach } from '../../node/turn.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { hangUpOf } from '../shared/admission.ts'
 import { numberAt, putNumber } from '../shared/rows.ts'
 import { callerOf, requestError } from '../shared/server.ts'
 import { clockSkewMsMax } from '../shared/signed-http.ts'
@@ -31,12 +32,14 @@ export class Refusals {
 
   /**
    * Books what a signed request asks for. Throws what `book` throws, a refusal only once it is on disk, and
-   * `rate_limited` if the request is no newer than a refused one. An honest caller then signs again.
+   * `rate_limited` if the request is no newer than a refused one. An honest caller then signs again. A repeat whose caller hangs up
+   * before its turn is dropped (`stopped`), or the repeats of one outage would fill the bank.
    */
-  guard<T>(request: FastifyRequest, book: () => Promise<T>): Promise<T> {
+  guard<T>(reply: FastifyReply, book: () => Promise<T>): Promise<T> {
+    const { request } = reply
     const caller = toHex(callerOf(request).facts.publicKey)
     const { time, bodyHash } = request.signed!.facts
-    return this.#attempts.run(caller + bodyHash, () => this.#attempt(caller, time, book))
+    return this.#attempts.run(caller + bodyHash, () => this.#attempt(caller, time, book), hangUpOf(reply))
   }
 
   async #attempt<T>(caller: string, time: number, book: () => Promise<T>): Promise<T> {

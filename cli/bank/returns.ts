@@ -58,9 +58,9 @@ export class Returns {
   /**
    * Takes tokens back. Resolves with the certified verdict on each. Repeating the payment returns the same answer.
    * Throws `bad_input`, `holder_mismatch`, `bad_signature`, `no_account`, `not_found`, `conflict`, `rate_limited`, and the ledger's
-   * refusal.
+   * refusal. `hungUp` drops a return that waits for another of its holder.
    */
-  async takeBack(given: GivenBack): Promise<Returned> {
+  async takeBack(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
     const { home, accounts } = this.#context
     const payment = checkReturn(home.network, home.name, given, ({ bank, publication }) =>
       this.#isOwn(bank, publication),
@@ -69,7 +69,7 @@ export class Returns {
     if (!accounts.account(accounts.heirOf(account))) throw noAccountError(account)
     const payload = paymentDigest(home.network, payment)
     this.#taking.add(payment)
-    const deciding = this.#turns.run(account, () => this.#decide(payment, payload))
+    const deciding = this.#turns.run(account, () => this.#decide(payment, payload), hungUp)
     const { number, digest, answer } = await deciding.finally(() => this.#taking.delete(payment))
     const verdicts = verdictsOf(answer.transactionLeaves)
     const [refunded, balance] = [verdicts.filter(isTaken).length, accounts.balanceOf(account) ?? 0n]

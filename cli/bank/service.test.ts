@@ -8,6 +8,7 @@ import { createAmount } from '../../proto/money.ts'
 import { signStatement, statementToJson, type Transfer } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { Admission } from '../shared/admission.ts'
+import { signedCall } from '../shared/http.ts'
 import type { Identity } from '../shared/identity.ts'
 import { paymentDigest, returnToJson } from '../shared/payment.ts'
 import { createServer } from '../shared/server.ts'
@@ -238,6 +239,40 @@ describe('withdrawals', () => {
     expect(await served.ask(user, 'GET', '/account')).toMatchObject({ balance: '9' })
   })
 })
+
+it.for([
+  ['/withdrawals', '3'],
+  ['/returns', '10'],
+] as const)(
+  'a repeat of %s takes no room once its caller has hung up, while the ledger stands still',
+  async ([path, balance]) => {
+    const user = await served.party('user', 10n)
+    const { ledger } = served.net
+    const { tokens } = await served.withdraw(user, 4)
+    const body =
+      path === '/returns' ? returnToJson(returnWith(ledger.network, user.key, tokens)) : { order: order(2), count: 3 }
+    const handle = vi.spyOn(Admission.prototype, 'handle')
+    onTestFinished(() => handle.mockRestore())
+    ledger.isHolding = true
+    onTestFinished(() => ledger.release())
+    for (const calls of [1, 2]) {
+      const ending = new AbortController()
+      const asked = signedCall(
+        { identity: user, checks: served.checks, signal: ending.signal },
+        served.peer,
+        'POST',
+        path,
+        body,
+      )
+      await until(() => handle.mock.calls.length === calls && ledger.waitingRecords === 1)
+      ending.abort()
+      await expect(asked).rejects.toMatchObject({ code: 'stopped' })
+    }
+    await until(() => handle.mock.settledResults[1]?.type === 'rejected')
+    ledger.release()
+    expect(await served.ask(user, 'POST', path, body)).toMatchObject({ balance })
+  },
+)
 
 describe('returns', () => {
   it('are refunded to their holder only, once, and not for what was spent', async () => {

@@ -5,6 +5,7 @@ import { bytesEqual, bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
+import { hangUpOf } from '../shared/admission.ts'
 import { addMemberRoute } from '../shared/member-routes.ts'
 import { plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
@@ -114,8 +115,8 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   server.post<{ Body: { order: string; count: number } }>(
     '/withdrawals',
     { config: { access: ['user'], work: workOf.withdrawal }, schema: withdrawal },
-    async request => {
-      const handed = await bank.refusals.guard(request, () =>
+    async (request, reply) => {
+      const handed = await bank.refusals.guard(reply, () =>
         bank.issueFinal({ ...request.body, holder: holderOf(request) }, read => server.scan(request, read)),
       )
       return { order: handed.order, ...handedOutToJson(handed), balance: bank.account(accountOf(request)).balance }
@@ -148,11 +149,11 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
       schema: bankSchemas.return,
       bodyLimit: bodyLimits.payment,
     },
-    async request => {
+    async (request, reply) => {
       const given = returnFromJson(request.body, 'return')
       if (!isOwn(request, bank) && !bytesEqual(given.tokens[0]!.group.holder, holderOf(request)))
         throw new MupibError('holder_mismatch', 'only their holder brings tokens back', { field: 'holder' })
-      return returnedToJson(bank, await bank.takeBack(given))
+      return returnedToJson(bank, await bank.takeBack(given, hangUpOf(reply)))
     },
   )
   server.post<{ Body: { answers: readonly string[]; givenUp?: GivenUp } }>(
@@ -202,10 +203,10 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, 
     operations.accounts(request.query.name),
   )
   for (const kind of ['deposit', 'debit'] as const)
-    server.post<{ Body: CashJson }>(`/${kind}s`, { schema: bankSchemas[kind] }, request => {
+    server.post<{ Body: CashJson }>(`/${kind}s`, { schema: bankSchemas[kind] }, (request, reply) => {
       const { account, amount, reference } = request.body
       checkSignedSince(request, bank.startedAt)
-      return bank.refusals.guard(request, () => operations[kind](account, amount, reference))
+      return bank.refusals.guard(reply, () => operations[kind](account, amount, reference))
     })
   server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
   server.get<{ Params: { record: string } }>('/redemptions/:record', { schema: bankSchemas.paidFor }, ({ params }) => {
@@ -233,11 +234,10 @@ function addTokenRoutes(server: FastifyInstance, operations: BankOperations, ban
   server.post<{ Body: { holder: string; count: number; order?: string }; Querystring: { publish?: string } }>(
     '/issue',
     { schema: issue },
-    request => {
-      const { body, query, signed } = request
+    ({ body, query, signed }, reply) => {
       // repeating a request repeats its order
       const order = { order: signed!.facts.nonce, ...body }
-      return bank.refusals.guard<object>(request, () =>
+      return bank.refusals.guard<object>(reply, () =>
         query.publish === '0' ? operations.issue(order) : operations.issueFinal(order),
       )
     },
