@@ -25,6 +25,7 @@ import {
   vote,
   votesIn,
 } from './testing/lone.ts'
+import { viewTimeoutMs } from './work.ts'
 
 const { timeoutMs, idleMs, driftMs } = defaultTiming
 const one = child(genesis.block, 1, { records: [record(1)] })
@@ -123,6 +124,35 @@ describe('rule 1: work and the timer', () => {
     const lone = new Lone()
     expect(votesIn(lone.wait(idleMs + timeoutMs - 1))).toEqual([])
     expect(votesIn(lone.wait(1))).toEqual(['nullify 1'])
+  })
+
+  describe('e: with many notarized blocks', () => {
+    function leaderAfter(blocks: number): { lone: Lone; last: Block } {
+      const lone = new Lone({ self: (blocks + 1) % 4 })
+      let last = genesis.block
+      for (let view = 1; view <= blocks; view++) {
+        last = child(last, view)
+        lone.certificate('notarize', last)
+        lone.feed({ type: 'block', block: last })
+      }
+      return { lone, last }
+    }
+
+    test('the leader waits half a timeout, and so does the timer', () => {
+      expect(only(leaderAfter(limits.unfinalizedBlocks - 1).lone.work(1), 'build')).toHaveLength(1)
+      const { lone } = leaderAfter(limits.unfinalizedBlocks)
+      expect(only([...lone.work(1), ...lone.wait(timeoutMs / 2 - 1)], 'build')).toEqual([])
+      expect(only(lone.wait(1), 'build')).toHaveLength(1)
+      expect(votesIn(lone.wait(viewTimeoutMs(lone.core) - 1))).toEqual([])
+      expect(votesIn(lone.wait(1))).toHaveLength(1)
+    })
+
+    test('a node that is only behind does not wait', () => {
+      const { lone, last } = leaderAfter(limits.unfinalizedBlocks)
+      lone.certificate('finalize', child(last, last.header.view + 1))
+      lone.work(1)
+      expect(lone.core.workSince).toBeDefined()
+    })
   })
 
   test('a clock that is set back stops no timer', () => {

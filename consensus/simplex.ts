@@ -8,6 +8,8 @@
 //     c. f+1 Nullify votes for this view, which this node joins at once (5).
 //     d. Without work, the leader proposes an empty block after the idle interval, and the timer runs for interval +
 //        timeout.
+//     e. While 64 notarized blocks wait for a finalization, a and b count only from T/2 into the view. Otherwise that chain
+//        would grow as fast as the processors allow, and make every step slower.
 //  2. Upon leading v with work, or after the idle interval: propose, never twice in a view, not even after a restart.
 //     a. Extend a notarized parent p < v such that every view between is nullified, and attach those certificates.
 //     b. The block's time is max(parent + 1 ms, own clock). No record occurs twice in a chain.

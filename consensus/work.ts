@@ -1,5 +1,6 @@
 // Rule 1: what counts as work, and when the only timer runs out.
 import type { Digest } from '../proto/hash.ts'
+import { limits } from '../proto/limits.ts'
 import { bounds, broadcast, type Core, entryCertificates, finalView, leaderAt, maySign, type Turn } from './state.ts'
 import { chainTo } from './tree.ts'
 
@@ -53,12 +54,21 @@ function unfinishedSince(core: Core): number | undefined {
   return (notarizedAt ?? core.elapsed) + core.config.timing.timeoutMs
 }
 
+/**
+ * Rule 1e: returns from when on the current view can have work, on the core's clock. Half of T leaves time for voters that
+ * know fewer blocks and do not wait.
+ */
+function workBegins({ certified, enteredAt, config }: Core): number {
+  const isHeldUp =
+    certified.size >= limits.unfinalizedBlocks && [...certified.values()].every(({ kind }) => kind === 'notarize')
+  return isHeldUp ? enteredAt + config.timing.timeoutMs / 2 : enteredAt
+}
+
 /** Records since when the current view has had work. */
 export function observeWork(core: Core): void {
-  const unfinished = unfinishedSince(core)
-  const since = hasPendingRecord(core) ? core.elapsed : unfinished
-  if (since === undefined || since > core.elapsed) core.workSince = undefined
-  else core.workSince ??= Math.max(core.enteredAt, since)
+  const found = hasPendingRecord(core) ? core.elapsed : unfinishedSince(core)
+  const since = Math.max(workBegins(core), found ?? Number.POSITIVE_INFINITY)
+  core.workSince = since > core.elapsed ? undefined : (core.workSince ?? since)
 }
 
 /** Returns when a leader without work proposes an empty block, on the core's clock. */
@@ -107,7 +117,7 @@ function nextWake({ core, now }: Turn): number | undefined {
   if (!maySign(core, core.view)) return undefined
   const round = core.rounds.get(core.view)
   const moments = [round?.own.nullify ? core.repeat?.at : viewDeadline(core)]
-  if (core.workSince === undefined) moments.push(unfinishedSince(core))
+  if (core.workSince === undefined) moments.push(unfinishedSince(core), workBegins(core))
   if (leaderAt(core, core.view) === core.config.self && !round?.own.proposal && core.building === undefined) {
     moments.push(idleProposalAt(core))
   }
