@@ -47,16 +47,50 @@ test('an order is found exactly if there is one', () => {
   expect(Math.min(seen.true, seen.false)).toBeGreaterThan(500)
 })
 
+let call = 0
+
+/** A call of a record, with what it is told about each token. */
+function spend(record: string, from: number, to?: number, ...told: readonly Partial<TokenSpent>[]): HistoryEvent[] {
+  const token = { serial: 's', payload: 'p', verdict: undefined }
+  const result = { type: 'return', result: 'ok', code: undefined, height: 1 } as const
+  const invoke = { at: from, type: 'invoke', call: ++call, client: 'c', record, tokens: [token] } as const
+  return to === undefined
+    ? [invoke]
+    : [invoke, { at: to, call, ...result, tokens: told.map(one => ({ ...token, ...one })) }]
+}
+
+const verdictOn = (...events: readonly HistoryEvent[][]): string =>
+  spendsLinearizable({ history: events.flat() } as unknown as Run).verdict
+
+test('all tokens agree on one order of records', () => {
+  const [won, lost] = [{ verdict: '11' }, { verdict: '10' }] as const
+  const [wonOther, lostOther] = [
+    { ...won, serial: 't' },
+    { ...lost, serial: 't' },
+  ]
+  expect(verdictOn(spend('a', 0, 9, won, wonOther), spend('b', 0, 9, lost, lostOther))).toBe('holds')
+  expect(verdictOn(spend('a', 0, 9, won, lostOther), spend('b', 0, 9, lost, wonOther))).toBe('broken')
+  const chain = [spend('a', 5, 9, won), spend('b', 0, 9, lost, wonOther)]
+  expect(verdictOn(...chain, spend('c', 0, 5, lostOther))).toBe('holds')
+  expect(verdictOn(...chain, spend('c', 0, 4, lostOther))).toBe('broken')
+})
+
+test.for([
+  [{ verdict: '11' }, { verdict: '00', reason: 'expired' }],
+  [
+    { verdict: '00', reason: 'unpublished' },
+    { verdict: '11', use: 'released' },
+  ],
+] as const)('%o never comes after %o', ([first, second]) => {
+  expect(verdictOn(spend('a', 0, 1, first), spend('b', 2, 3, second))).toBe('holds')
+  expect(verdictOn(spend('a', 2, 3, first), spend('b', 0, 1, second))).toBe('broken')
+})
+
+test('an answer has a verdict on each token', () => {
+  expect(verdictOn(spend('a', 0, 1, {}))).toBe('broken')
+})
+
 test('a record that is handed in again is one, from the first call on', () => {
-  let call = 0
-  const spend = (record: string, from: number, to?: number, told: Partial<TokenSpent> = {}): HistoryEvent[] => {
-    const tokens = [{ serial: 's', payload: 'p', verdict: undefined }]
-    const result = { type: 'return', result: 'ok', code: undefined, height: 1 } as const
-    const invoke = { at: from, type: 'invoke', call: ++call, client: 'c', record, tokens } as const
-    return to === undefined ? [invoke] : [invoke, { at: to, call, ...result, tokens: [{ ...tokens[0]!, ...told }] }]
-  }
-  const verdictOn = (...events: readonly HistoryEvent[][]): string =>
-    spendsLinearizable({ history: events.flat() } as unknown as Run).verdict
   const duplicate = spend('b', 4, 5, { verdict: '10', firstUse: 'a' })
   const repeated = spend('a', 9, 10, { verdict: '11' })
   expect(verdictOn(spend('a', 2), duplicate, repeated)).toBe('holds')
