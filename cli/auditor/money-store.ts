@@ -95,6 +95,8 @@ export interface Redeemed {
 export interface TimeSpan {
   readonly from: number
   readonly before?: number
+  /** Where its redemptions begin, if earlier ones have gone ahead of its transfers. */
+  readonly redemptionsFrom?: number
 }
 
 export interface Confirmed {
@@ -258,22 +260,30 @@ export class MoneyStore {
     ]
   }
 
-  /** Returns orders that a bank has confirmed, by time. */
-  confirmedIn(
+  /** Returns orders that a bank has confirmed, by time: at most `limit`, which is 1 or more. */
+  async confirmedIn(
     bank: string,
     { from, before = Number.MAX_SAFE_INTEGER }: TimeSpan,
-    which: { readonly limit: number; readonly reverse?: boolean },
+    which: { readonly limit: number; readonly reverse?: boolean; readonly skipsTransfers?: boolean },
   ): Promise<Confirmed[]> {
     const keyAt = (time: number): Uint8Array => actorKey(actorPrefixes.confirmed, ended(bank), time)
     const gte = keyAt(from)
-    return listRows(this.#database, { gte, lt: keyAt(before), ...which }, (key, row) => {
+    const found: Confirmed[] = []
+    for await (const [key, row] of this.#database.iterate({
+      gte,
+      lt: keyAt(before),
+      reverse: which.reverse ?? false,
+    })) {
+      const isTransfer = row.length === 0
+      if (isTransfer && which.skipsTransfers) continue
       const id = toHex(key.subarray(gte.length, gte.length + 32))
-      const order =
-        row.length === 0
-          ? id
-          : { user: id, number: numberOfKey(key), bank, amount: new Reader(row).amount(limits.amount), wasPaid: true }
-      return { order, time: numberOfKey(key.subarray(0, gte.length)), forget: drop(key) }
-    })
+      const order = isTransfer
+        ? id
+        : { user: id, number: numberOfKey(key), bank, amount: new Reader(row).amount(limits.amount), wasPaid: true }
+      found.push({ order, time: numberOfKey(key.subarray(0, gte.length)), forget: drop(key) })
+      if (found.length === which.limit) break
+    }
+    return found
   }
 
   /** Returns when a bank confirmed the orders that it may have lost, and that are not open again yet. */

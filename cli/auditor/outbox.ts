@@ -89,7 +89,10 @@ export class Outbox implements Sender {
       onFailure: failed('redemptions_failed'),
     })
     this.#repeats = new Repeats(context, this.#caller, {
-      countAt: bank => this.#transfers.of(bank).repeats.size + this.#redemptions.of(bank).repeats.size,
+      countAt: bank => ({
+        transfers: this.#transfers.of(bank).repeats.size,
+        redemptions: this.#redemptions.of(bank).repeats.size,
+      }),
       reopen: (...given) => this.#reopen(...given),
     })
     this.#last = { transfer: this.#transfers.newest, redemption: this.#redemptions.newest }

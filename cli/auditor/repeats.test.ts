@@ -8,8 +8,8 @@ import { repeatLimits } from './repeats.ts'
 
 const payments = 12
 
-async function startWorld(): Promise<AuditorWorld> {
-  const world = await AuditorWorld.start(1_000n)
+async function startWorld(float = 1_000n): Promise<AuditorWorld> {
+  const world = await AuditorWorld.start(float)
   onTestFinished(() => void vi.restoreAllMocks())
   onTestFinished(() => world.close())
   vi.spyOn(repeatLimits, 'page', 'get').mockReturnValue(2)
@@ -67,4 +67,23 @@ it('is not kept from it by transfers to a vendor without an account', async () =
   await world.restartBank(restoreCopy)
   expect(await auditor.flush()).toMatchObject({ undone: 8 })
   expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(4n)
+})
+
+it('gets the money for its old transfers after a till has emptied its account with the newest', async () => {
+  const world = await startWorld(10n)
+  const auditor = await world.auditor({ withholding: 0 })
+  world.onClose(() => auditor.close())
+  const user = await world.user(30)
+  await world.restartBank(keepCopy)
+  const transfers = []
+  for (const token of user.tokens) {
+    const { digest } = await world.buy(auditor, user, [token])
+    await auditor.outbox.flush()
+    transfers.unshift(auditor.context.money.settlement(digest)!.transfer!)
+    if (transfers.length % 10 === 0) await auditor.flush()
+  }
+  await world.restartBank(restoreCopy)
+  await world.bank.transfer(transfers, world.vendor.certificate)
+  expect(await auditor.flush()).toMatchObject({ undone: 0 })
+  expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(30n)
 })

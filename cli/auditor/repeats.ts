@@ -31,7 +31,7 @@ export interface Reply<Result> {
 
 interface OpenOrders {
   /** Counts those that were opened again since the start. Others could be a vendor's who has no account on purpose. */
-  countAt(bank: string): number
+  countAt(bank: string): Record<'transfers' | 'redemptions', number>
   /** Opens orders again, in one write with these operations. */
   reopen(bank: string, orders: readonly Confirmed[], operations: readonly WriteOp[]): Promise<void>
 }
@@ -127,7 +127,8 @@ export class Repeats {
   }
 
   #hasRoom(bank: string): boolean {
-    return this.#orders.countAt(bank) < repeatLimits.open
+    const { transfers, redemptions } = this.#orders.countAt(bank)
+    return transfers + redemptions < repeatLimits.open
   }
 
   async #repeatMore(bank: string): Promise<void> {
@@ -136,6 +137,22 @@ export class Repeats {
       this.#caller.signal?.throwIfAborted()
       await this.#repeatPage(bank, span)
     }
+    await this.#repeatRedemptions(bank)
+  }
+
+  /**
+   * Opens a page of redemptions ahead of the transfers that fill the room, which may be waiting for their money: tills bring
+   * their newest transfers by themselves, and can empty the account.
+   */
+  async #repeatRedemptions(bank: string): Promise<void> {
+    const { money } = this.#context
+    const { page } = repeatLimits
+    const span = money.unrepeated(bank)
+    if (!span?.before || span.redemptionsFrom === span.before || this.#orders.countAt(bank).redemptions >= page) return
+    const left = { ...span, from: Math.max(span.from, span.redemptionsFrom ?? 0) }
+    const orders = await money.confirmedIn(bank, left, { limit: page + 1, skipsTransfers: true })
+    const noted = money.putUnrepeated(bank, { ...span, redemptionsFrom: orders[page]?.time ?? span.before })
+    await this.#orders.reopen(bank, orders.slice(0, page), [noted])
   }
 
   /** Opens the oldest orders of a span again, if there is room, and stores what is left of it. Returns how many it has read. */
@@ -144,7 +161,7 @@ export class Repeats {
     const count = this.#hasRoom(bank) ? repeatLimits.page : 0
     const orders = await money.confirmedIn(bank, span, { limit: count + 1 })
     const next = orders[count]
-    const left = next && { from: next.time, before: span.before ?? (await this.#endOf(bank, span)) }
+    const left = next && { ...span, from: next.time, before: span.before ?? (await this.#endOf(bank, span)) }
     await this.#orders.reopen(bank, orders.slice(0, count), [...operations, money.putUnrepeated(bank, left)])
     return orders.length
   }
