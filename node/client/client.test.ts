@@ -815,6 +815,19 @@ describe('connections', () => {
     expect(begun[4]! - sentAt).toBeGreaterThan(4 * (200 - 50) - 1)
   })
 
+  it('send what is urgent ahead of a backlog, and a repeated frame of that once', async () => {
+    const net = await createTestNetwork()
+    toClose.push(net)
+    const { link, handlers } = await linkTo(net)
+    const frame = (id: number): Uint8Array => encodeClientFrame({ id, type: 'queryStatus' })
+    setLimits({ sessionBytes: 0 })
+    for (const id of [1, 2, 1, 3]) link.send(frame(id), { key: id, mayWait: true })
+    link.send(frame(4))
+    setLimits({})
+    await until(() => handlers.onFrame.mock.calls.length >= 4)
+    expect(handlers.onFrame.mock.calls.map(([, { id }]) => id)).toEqual([4, 1, 2, 3])
+  })
+
   it('start anew if a validator does not read, so that what waits for it is freed', async () => {
     const net = await createTestNetwork()
     toClose.push(net)

@@ -21,7 +21,7 @@ import { HeadQuestion, HeightQuestion, RecordQuestion } from './questions.ts'
 import { RecordBytesQuestion } from './record-bytes.ts'
 import type { Question, Request, RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
-import { Submission, shareSignatures } from './submission.ts'
+import { isUrgent, Submission, shareSignatures } from './submission.ts'
 import type { FollowedBatch, LedgerClient, ValidatorConnection, VerifiedAnswer } from './types.ts'
 import { ValidatorLink } from './validator-link.ts'
 
@@ -228,9 +228,8 @@ class Client implements LedgerClient, RequestContext {
       line.waiting.shift()!()
   }
 
-  /** A claim has a deadline, and an outage leaves a long line of other records. A settlement has none. */
-  #lineOf({ record }: SignedRecord): Line {
-    return record.kind === 'channelClose' && record.claim.form !== 'settle' ? this.#claims : this.#others
+  #lineOf(record: SignedRecord): Line {
+    return isUrgent(record) ? this.#claims : this.#others
   }
 
   submit(record: SignedRecord): Promise<VerifiedAnswer> {

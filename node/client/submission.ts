@@ -12,6 +12,10 @@ import { clientSettings } from './settings.ts'
 import type { VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
 
+/** A claim has a deadline, and an outage leaves a long line of other records. A settlement has none. */
+export const isUrgent = ({ record }: SignedRecord): boolean =>
+  record.kind === 'channelClose' && record.claim.form !== 'settle'
+
 export class Submission extends Question<VerifiedAnswer> {
   /** Its signature may be replaced until the first validator gets it. */
   record: SignedRecord
@@ -36,7 +40,7 @@ export class Submission extends Question<VerifiedAnswer> {
     if (this.#needsMore) this.#ask(link)
     else {
       this.#frames.other ??= this.#encode(false)
-      link.send(this.#frames.other)
+      this.#send(link, this.#frames.other)
     }
   }
 
@@ -51,7 +55,11 @@ export class Submission extends Question<VerifiedAnswer> {
   #ask(link: ValidatorLink): void {
     this.#frames.asking ??= this.#encode(true)
     this.#asked.set(link, this.context.now())
-    link.send(this.#frames.asking)
+    this.#send(link, this.#frames.asking)
+  }
+
+  #send(link: ValidatorLink, frame: Uint8Array): void {
+    link.send(frame, { key: this.id, mayWait: !isUrgent(this.record) })
   }
 
   /** Asks all validators that can be asked and were not asked yet. */

@@ -24,7 +24,12 @@ export interface LinkOptions {
 }
 
 /** Returns roughly how many bytes of memory a frame holds. */
-const weightOf = (frame: Uint8Array): number => frame.length + 128
+const weightOf = (frame: Uint8Array | undefined): number => (frame ? frame.length + 128 : 0)
+
+interface Placing {
+  readonly key?: unknown
+  readonly mayWait?: boolean
+}
 
 export class ValidatorLink {
   /** The validator's index in genesis. */
@@ -41,7 +46,7 @@ export class ValidatorLink {
   /** The newest final height that it has reported. */
   height: number | undefined
   readonly #session: ClientSession
-  #queue: Uint8Array[] = []
+  readonly #queues = [new Map<unknown, Uint8Array>(), new Map<unknown, Uint8Array>()] as const
   #queuedBytes = 0
   #isWaiting = false
 
@@ -63,7 +68,7 @@ export class ValidatorLink {
         handlers.onUp(this)
       },
       onDown: () => {
-        this.#queue = []
+        for (const queue of this.#queues) queue.clear()
         this.#queuedBytes = 0
         handlers.onDown(this)
       },
@@ -82,11 +87,15 @@ export class ValidatorLink {
     return this.#session.isUp
   }
 
-  /** Queues a frame, which must not change afterwards. Frames still queued when the session ends are dropped. */
-  send(frame: Uint8Array): void {
+  /**
+   * Queues a frame, which must not change afterwards. Frames still queued when the session ends are dropped. One with a
+   * `key` takes the place of an unsent one with the same, and one that `mayWait` goes after all that may not.
+   */
+  send(frame: Uint8Array, { key = Symbol(), mayWait = false }: Placing = {}): void {
     if (!this.isUp) return
-    this.#queue.push(frame)
-    this.#queuedBytes += weightOf(frame)
+    const queue = this.#queues[mayWait ? 1 : 0]
+    this.#queuedBytes += weightOf(frame) - weightOf(queue.get(key))
+    queue.set(key, frame)
     // Other validators settle the requests, so one that does not read would make the queue grow for ever.
     if (this.#queuedBytes > clientSettings.queuedBytes) this.#session.restart()
     else this.#pump()
@@ -98,18 +107,14 @@ export class ValidatorLink {
 
   #pump(): void {
     if (this.#isWaiting) return
-    let next = 0
-    let isOpen = true
-    while (next < this.#queue.length && this.#session.bufferedBytes < clientSettings.sessionBytes) {
-      const frame = this.#queue[next]!
-      isOpen = this.#session.send(frame)
-      if (!isOpen) break
-      next += 1
-      this.#queuedBytes -= weightOf(frame)
-    }
-    this.#queue = next === this.#queue.length ? [] : this.#queue.slice(next)
-    // a session that accepts nothing is about to end; waiting for it to drain would spin and hide its end
-    if (this.#queue.length === 0 || !isOpen) return
+    for (const queue of this.#queues)
+      for (const [key, frame] of queue) {
+        if (this.#session.bufferedBytes >= clientSettings.sessionBytes) break
+        // a session that accepts nothing is about to end; waiting for it to drain would spin and hide its end
+        if (!this.#session.send(frame)) return
+        if (queue.delete(key)) this.#queuedBytes -= weightOf(frame)
+      }
+    if (this.#queuedBytes === 0) return
     this.#isWaiting = true
     this.#session.drained().then(
       () => {
