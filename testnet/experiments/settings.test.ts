@@ -57,6 +57,13 @@ describe('withSettings', () => {
     expect(manifest.faults[0]).toMatchObject({ every: 4_000 })
   })
 
+  it('changes a setting of an adversary, and refuses a misspelt one', () => {
+    const setOfV4 = (text: string) =>
+      withSettings(findExperiment('late-voter'), [readSetting(`network.byzantine.v4.${text}`)])
+    expect(setOfV4('delay=2s').manifest.network.byzantine.v4).toMatchObject({ delay: 2_000 })
+    expect(() => setOfV4('dealy=2s')).toThrow('has no network.byzantine.v4.dealy')
+  })
+
   it('says so if a path leads into a single value', () => {
     const change = () => withSettings(findExperiment('leader-crash'), [readSetting('faults[0].kill.nodes[0]=v1')])
     expect(change).toThrow('faults[0].kill.nodes is a single value')

@@ -18,11 +18,14 @@ const homes: readonly Path[] = [['network'], ['load'], ['load', 'cheats'], ['pha
 const shortNames = (): string[] =>
   homes.flatMap(home => keysAt(home).filter(key => isScalarAt([...home, key]))).map(String)
 
+/** No schema knows the settings of an adversary in a file. */
+const isOfAdversary = (path: Path): boolean => path.length === 4 && path[0] === 'network' && path[1] === 'byzantine'
+
 /** The path that a name stands for: `validators`, `network.delay`, `faults[0].delay.by`. Throws `usage`. */
 export function parameterPath(name: string): Path {
   const written = name.split(/\.|\[|\]\.?/).filter(part => part !== '')
   const path = written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part))
-  if (isScalarAt(path)) return path
+  if (isScalarAt(path) || isOfAdversary(path)) return path
   const home = homes.find(one => path.length === 1 && keysAt(one).includes(name) && isScalarAt([...one, name]))
   if (home) return [...home, name]
   const close = nearest(name, shortNames())
@@ -56,6 +59,10 @@ export function withSettings(experiment: Experiment, settings: readonly Setting[
     if (path[0] === 'faults' && !document.hasIn(fault))
       throw new MupibError('usage', `${experiment.reference} has no ${pathText(fault)}`, {
         hint: `it has ${experiment.manifest.faults.map(({ action }, at) => `faults[${at}].${action}`).join(', ') || 'no faults'}`,
+      })
+    if (isOfAdversary(path) && !isScalarAt(path) && !document.hasIn(path))
+      throw new MupibError('usage', `${experiment.reference} has no ${pathText(path)}`, {
+        hint: 'a setting of an adversary can be changed only if the file has it',
       })
     const depth = path.findIndex((_, at) => isScalar(document.getIn(path.slice(0, at), true)))
     if (depth >= 0)
