@@ -67,7 +67,7 @@ function addOpen(channel: Command): void {
     .option('--channel <channel>', 'go on with one whose opening was interrupted')
     .examples(
       'mupib channel open --vendor kiosk --payments 10000 --user alice',
-      'mupib channel open --vendor kiosk --payments 600 --unit 2 --expires 2h --window 1m --user alice',
+      'mupib channel open --vendor kiosk --payments 600 --unit 2 --expires 2h --window 30m --user alice',
     )
     .does(async (output, options: OpenOptions) => {
       const { openChannel } = await operationsModule()
