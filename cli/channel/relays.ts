@@ -16,7 +16,7 @@ import { decodeRecordAnswer, encodeRecordAnswer } from '../../proto/wire/client-
 import { identityOf, type MemberRole, type PartyHome } from '../shared/actor-home.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { firstAnswer } from '../shared/first-answer.ts'
-import { longPollMsMin, replyBytes, signedCall } from '../shared/http.ts'
+import { longPollLimitMs, longPollMsMin, replyBytes, signedCall } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import type { MemberNews } from '../shared/member-news.ts'
 import { serviceNamed } from '../shared/services.ts'
@@ -58,12 +58,6 @@ interface ChannelReply {
 const newsMax = channelLimits.newsChannels + limits.proposalRecords
 /** A signature and its signer, in hex. */
 const signatureChars = 132
-
-/**
- * A little more than a long poll. TCP doubles its pauses on a dead line, and a request that was sent long ago could
- * wait for most of a dispute window after the line is back.
- */
-const callLimitMs = 35_000
 
 /** Errors about the relay itself rather than about the claim. */
 const ofItself: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'undecided', 'not_admitted']
@@ -134,7 +128,7 @@ export class ChannelLedger {
     // each answer in a page of news has a quorum's signatures
     const replyBytesMax = replyBytes.usual + newsMax * this.#keys.length * signatureChars
     const caller = { identity: identityOf(this.#home), checks: this.#checks, news: this.#news, signal, replyBytesMax }
-    return signedCall<T>({ ...caller, limitMs: callLimitMs }, peer, method, path, body)
+    return signedCall<T>({ ...caller, limitMs: longPollLimitMs }, peer, method, path, body)
   }
 
   /** Verifies a certified answer received from somebody. Throws `malformed`, `bad_proof`. */

@@ -28,6 +28,11 @@ export const replyBytes = {
 const bytesPerValue = 64
 /** A long poll that returns sooner than this did not wait, and is not repeated at once. */
 export const longPollMsMin = 1_000
+/**
+ * A little more than a long poll, in milliseconds. TCP doubles its pauses on a dead line, so a request that was sent long
+ * ago could wait for a minute after the line is back.
+ */
+export const longPollLimitMs = 35_000
 /** The shortest pause after a service said that it is overloaded, in milliseconds. */
 const retryMsMin = 1_000
 

@@ -204,6 +204,14 @@ describe('news of members', () => {
     expect((await world.wallet('alice', 10, { auditor: 'late' })).balance()).toMatchObject({ auditor: 'late' })
   })
 
+  it('is awaited little longer than a long poll takes, since the line may be dead', async () => {
+    const exchange = vi.spyOn(exchanges, 'exchange')
+    onTestFinished(() => exchange.mockRestore())
+    await world.till('kiosk')
+    const poll = () => exchange.mock.calls.find(([{ url }]) => /members.*wait=1/.test(url.href))
+    await eventually(() => expect(poll()?.[0].limitMs).toBeCloseTo(35_000, -3))
+  })
+
   it('does not let a wallet that reaches nobody believe that its auditor was never admitted', async () => {
     world.address('bank', 'http://127.0.0.1:1')
     await expect(world.wallet('alice', 10, { auditor: 'late' })).rejects.toMatchObject({

@@ -10,7 +10,7 @@ import { decodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { identityOf, type MemberRole, type PartyHome } from './actor-home.ts'
 import { FieldReader } from './config.ts'
 import { toMupibError } from './errors.ts'
-import { longPollMsMin, signedCall } from './http.ts'
+import { longPollLimitMs, longPollMsMin, signedCall } from './http.ts'
 import { CertificateChecks } from './identity.ts'
 import { authorityKinds, checkPage, MemberBook, pageMax } from './member-book.ts'
 import type { PartyLog } from './party-log.ts'
@@ -108,7 +108,7 @@ export class MemberNews {
     const newest = losses?.newestOf(name)
     const shown = newest ? `&newest=${newest}` : ''
     const numbers = `membership=${known.membership.number}&revocation=${known.revocation.number}${loss}${shown}`
-    const limits = { signal: this.#closing.signal, ...(limitMs === undefined ? {} : { limitMs }) }
+    const limits = { signal: this.#closing.signal, limitMs: limitMs ?? longPollLimitMs }
     const caller = { identity: identityOf(home), checks: this.#checks, ...limits }
     const reply = await signedCall(
       caller,
