@@ -45,23 +45,7 @@ export interface AuditorOptions {
 /** How long a graceful stop waits for the verdicts on what it flushed, and for the banks. */
 const stopFlushMs = 2_000
 
-interface Parts {
-  readonly context: Context
-  readonly client: LedgerClient
-  readonly members: MemberBook
-  readonly follower: MemberFollower
-  readonly checks: CertificateChecks
-  readonly book: TrustBook
-  readonly banks: BankExposure
-  readonly outbox: Outbox
-  readonly settling: Settling
-  readonly doubted: DoubtedApprovals
-  readonly authorizations: Authorizations
-  readonly accusations: Accusations
-  readonly queues: Queues
-  readonly intake: Intake
-  readonly channels: Channels
-}
+type Parts = Readonly<Awaited<ReturnType<typeof openParts>>>
 
 export class Auditor {
   readonly home: AuditorHome
@@ -226,20 +210,20 @@ export class Auditor {
   }
 }
 
-async function openParts(context: Context, client: LedgerClient, database: Database, recover: boolean): Promise<Parts> {
+async function openParts(context: Context, client: LedgerClient, database: Database, recover: boolean) {
   const members = await MemberBook.open(context.home.members, database)
   const follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
   try {
     // transfers name it, and none could be taken back
     context.home.members.named('bank', context.home.own.bank)
-    return { members, follower, ...(await openOnLedger(context, client)) }
+    return { context, client, members, follower, ...(await openOnLedger(context, client)) }
   } catch (error) {
     // whatever follows the ledger ends before its client
     return abandon(error, follower)
   }
 }
 
-async function openOnLedger(context: Context, client: LedgerClient): Promise<Omit<Parts, 'members' | 'follower'>> {
+async function openOnLedger(context: Context, client: LedgerClient) {
   const { home } = context
   const checks = new CertificateChecks(home.roots, home.members)
   const book = await TrustBook.open(context, client)
@@ -257,19 +241,5 @@ async function openOnLedger(context: Context, client: LedgerClient): Promise<Omi
   const intake = new Intake(context, { checks, queues, authorizations, findings, settling, doubted })
   const accusations = new Accusations(context, findings, client, checks)
   const channels = new Channels(context, client)
-  return {
-    context,
-    client,
-    checks,
-    book,
-    banks,
-    outbox,
-    settling,
-    doubted,
-    authorizations,
-    accusations,
-    queues,
-    intake,
-    channels,
-  }
+  return { checks, book, banks, outbox, settling, doubted, authorizations, accusations, queues, intake, channels }
 }
