@@ -75,12 +75,13 @@ export interface Proved extends ProvedBlock {
   readonly validators: readonly string[]
 }
 
-const fail = (why: string): never => {
+/** Throws `bad_proof`. */
+export const fail = (why: string): never => {
   throw new MupibError('bad_proof', why)
 }
 
 /** Runs a check; whatever it throws becomes `bad_proof`. */
-function proving<T>(what: string, check: () => T): T {
+export function proving<T>(what: string, check: () => T): T {
   try {
     return check()
   } catch (cause) {

@@ -4,10 +4,10 @@
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { verifyMisconduct } from '../../proto/channel/misconduct.ts'
 import { type ChannelTerms, channelDigest } from '../../proto/channel/terms.ts'
-import { verifyProof } from '../../proto/proof.ts'
+import { fail, verifyProof } from '../../proto/proof.ts'
 import { short } from '../shared/output.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
-import { fail, type Guilty, type Verifier } from './verifier.ts'
+import type { Guilty, Verifier } from './verifier.ts'
 
 /** Returns the client, with a name if there is a certificate for the key. */
 function clientOf({ certificates }: Verifier, { client }: ChannelTerms): Guilty {

@@ -8,7 +8,7 @@ import type { Digest } from '../../proto/hash.ts'
 import type { JsonField } from '../../proto/json.ts'
 import { signatureBytes } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
-import { parseProof, proofToJson, type VerdictProof } from '../../proto/proof.ts'
+import { parseProof, proofToJson, proving, type VerdictProof } from '../../proto/proof.ts'
 import {
   decodeStatement,
   type SignedStatement,
@@ -26,7 +26,7 @@ import {
   returnFromJson,
   returnToJson,
 } from '../shared/payment.ts'
-import { type Guilty, proving } from './verifier.ts'
+import type { Guilty } from './verifier.ts'
 
 /** How a part of a claim stands in a file. */
 interface Part<T> {

@@ -3,9 +3,9 @@ import { toBase64 } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import { parseStrictJson } from '../../proto/json.ts'
 import { limits } from '../../proto/limits.ts'
+import { proving } from '../../proto/proof.ts'
 import { certificateBytes } from '../shared/identity.ts'
 import { type Claim, claimKinds, type Evidence, partsOf } from './claims.ts'
-import { proving } from './verifier.ts'
 
 export const evidenceFormat = 'mupib-evidence/1'
 

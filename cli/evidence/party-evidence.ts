@@ -2,6 +2,7 @@
 
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
+import { fail } from '../../proto/proof.ts'
 import { isGivenUp, isRepeat, type Presentation, type SignedStatement, storeLost } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import { verifyPayload } from '../../proto/token.ts'
@@ -12,7 +13,6 @@ import {
   certifiedToken,
   certifiedTransaction,
   digestOf,
-  fail,
   guiltyOf,
   isHolderSigned,
   isSameParty,

@@ -2,21 +2,12 @@
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Certificate } from '../../proto/certificates.ts'
+import { fail } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
 import { verifyPayload, verifyToken } from '../../proto/token.ts'
 import { short } from '../shared/output.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
-import {
-  certifiedToken,
-  digestOf,
-  fail,
-  guiltyOf,
-  hashesOf,
-  partyOf,
-  serialOf,
-  userOf,
-  type Verifier,
-} from './verifier.ts'
+import { certifiedToken, digestOf, guiltyOf, hashesOf, partyOf, serialOf, userOf, type Verifier } from './verifier.ts'
 
 /**
  * The holder signed both payments, which share a token. The ledger charged the second because the first (a payment or

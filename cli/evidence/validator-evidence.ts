@@ -3,8 +3,9 @@
 import { toHex } from '../../proto/bytes.ts'
 import { decodeProposal, decodeVote, leaderOf, verifyProposal, verifyVote } from '../../proto/chain.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
+import { fail, proving } from '../../proto/proof.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
-import { fail, proving, type Verifier } from './verifier.ts'
+import type { Verifier } from './verifier.ts'
 
 function evidenceAgainst(
   { genesis }: Verifier,

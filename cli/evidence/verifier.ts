@@ -1,12 +1,12 @@
 // Checks shared by all claims: certificates against genesis, statements against certificates, verdicts against the
 // validators' signatures, payments against the digest that names them.
+
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
-import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { type Proved, type VerdictProof, verifyProof } from '../../proto/proof.ts'
+import { fail, type Proved, proving, type VerdictProof, verifyProof } from '../../proto/proof.ts'
 import type { Role } from '../../proto/records.ts'
 import { type SignedStatement, type Statement, verifyStatement } from '../../proto/statements.ts'
 import { groupDigest, TokenHasher, verifyPayload } from '../../proto/token.ts'
@@ -28,21 +28,6 @@ export interface Verifier {
   readonly network: Digest
   /** Certificates from genesis and the evidence, by fingerprint. */
   readonly certificates: ReadonlyMap<Digest, Certificate>
-}
-
-/** The claim does not hold. */
-export const fail = (why: string): never => {
-  throw new MupibError('bad_proof', why)
-}
-
-/** Runs a check; whatever it throws becomes `bad_proof`. */
-export function proving<T>(what: string, check: () => T): T {
-  try {
-    return check()
-  } catch (cause) {
-    if (cause instanceof MupibError && cause.code === 'bad_proof') throw cause
-    throw new MupibError('bad_proof', `${what}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause })
-  }
 }
 
 interface Certified {

@@ -2,13 +2,14 @@
 import type { Certificate } from '../../proto/certificates.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { proving } from '../../proto/proof.ts'
 import { channelMisconduct, contestedClose } from './channel-evidence.ts'
 import type { Claim, ClaimKind, ClaimOf, Evidence, VerifiedEvidence } from './claims.ts'
 import { evidenceId, evidenceToJson } from './evidence-file.ts'
 import { brokenAuthorization, doubleSelling, expiredInQueue, forgery, stolenPayload } from './party-evidence.ts'
 import { bankTwoTokens, bankUnpublished, doubleSpending } from './token-evidence.ts'
 import { numberReuse, twoProposals, twoVotes } from './validator-evidence.ts'
-import { createVerifier, proving, type Verifier } from './verifier.ts'
+import { createVerifier, type Verifier } from './verifier.ts'
 
 const judges: { readonly [K in ClaimKind]: (verifier: Verifier, claim: ClaimOf<K>) => VerifiedEvidence } = {
   double_selling: doubleSelling,

@@ -7,7 +7,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { type JsonField, parseStrictJson } from '../../proto/json.ts'
 import { limits } from '../../proto/limits.ts'
-import { parseProof, type VerdictProof, verifyProof } from '../../proto/proof.ts'
+import { parseProof, proving, type VerdictProof, verifyProof } from '../../proto/proof.ts'
 import {
   decodeRecord,
   type LedgerRecord,
@@ -21,7 +21,6 @@ import {
 } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
 import { explain } from '../auditor/trust.ts'
-import { proving } from '../evidence/verifier.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
 
 export const trustFormat = 'mupib-trust/1'

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { defaultDir } from '../../cli/shared/output.ts'
 import { isAlive, procFields } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { holdsWithin } from '../shared/waiting.ts'
 import type { Actor } from './folders.ts'
 
 /** The program that every process of a network runs. */
@@ -168,14 +169,8 @@ export function signalProcess(pid: number, signal: NodeJS.Signals): boolean {
 const checkMs = 15
 
 /** Resolves true when a condition on processes holds, false when the limit (milliseconds) passes first. */
-export async function processesUntil(condition: () => boolean, limitMs: number): Promise<boolean> {
-  const deadline = performance.now() + limitMs
-  while (!condition()) {
-    if (performance.now() >= deadline) return false
-    await new Promise(resolve => setTimeout(resolve, checkMs))
-  }
-  return true
-}
+export const processesUntil = (condition: () => boolean, limitMs: number): Promise<boolean> =>
+  holdsWithin(limitMs, checkMs, condition)
 
 /** CPU time that a process used so far, in seconds; undefined if the system does not tell. */
 function cpuSeconds(pid: number): number | undefined {
