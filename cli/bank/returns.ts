@@ -48,6 +48,7 @@ export class Returns {
    * can fill the ledger's queue.
    */
   readonly #turns = new TurnOfEach<AccountId>()
+  readonly #attempts = new TurnOfEach<Digest>()
   readonly #taking = new Set<SignedReturn>()
 
   constructor(context: Context, records: OwnRecords) {
@@ -58,7 +59,7 @@ export class Returns {
   /**
    * Takes tokens back. Resolves with the certified verdict on each. Repeating the payment returns the same answer.
    * Throws `bad_input`, `holder_mismatch`, `bad_signature`, `no_account`, `not_found`, `conflict`, `rate_limited`, and the ledger's
-   * refusal. `hungUp` drops a return that waits for another of its holder.
+   * refusal. `hungUp` drops a repeat that waits for an earlier attempt.
    */
   async takeBack(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
     const { home, accounts } = this.#context
@@ -69,7 +70,8 @@ export class Returns {
     if (!accounts.account(accounts.heirOf(account))) throw noAccountError(account)
     const payload = paymentDigest(home.network, payment)
     this.#taking.add(payment)
-    const deciding = this.#turns.run(account, () => this.#decide(payment, payload), hungUp)
+    const decide = () => this.#turns.run(account, () => this.#decide(payment, payload))
+    const deciding = this.#attempts.run(payload, decide, hungUp)
     const { number, digest, answer } = await deciding.finally(() => this.#taking.delete(payment))
     const verdicts = verdictsOf(answer.transactionLeaves)
     const [refunded, balance] = [verdicts.filter(isTaken).length, accounts.balanceOf(account) ?? 0n]

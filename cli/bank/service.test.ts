@@ -275,6 +275,14 @@ it.for([
 )
 
 describe('returns', () => {
+  it('go on behind another of their holder who has hung up, because their tokens may expire', async () => {
+    const user = await served.party('user', 2n)
+    const { tokens } = await served.withdraw(user, 2)
+    const given = tokens.map(token => returnWith(served.net.ledger.network, user.key, [token]))
+    await Promise.all(given.map(one => served.bank.takeBack(one, AbortSignal.abort())))
+    expect(served.bank.account(keyText(user)).balance).toBe(2n)
+  })
+
   it('are refunded to their holder only, once, and not for what was spent', async () => {
     const user = await served.party('user', 10n)
     const other = await served.party('user')
