@@ -88,6 +88,7 @@ export class Repeats {
       await this.#context.write([{ operations }])
       end()
       await this.#repeatMore(peer.name)
+      await this.#repeatRedemptions(peer.name)
     })
   }
 
@@ -123,7 +124,14 @@ export class Repeats {
     const from = Math.min(lostFrom, money.unrepeated(bank)?.from ?? lostFrom)
     if ((await this.#repeatPage(bank, { from }, noted)) === 0) return
     await this.#repeatMore(bank)
-    this.#restsUntil.set(bank, performance.now() + Math.min(rest.factor * (performance.now() - begun), rest.msMost))
+    this.#addRest(bank, begun)
+  }
+
+  /** Makes a bank's next loss wait for the work since `begun`, by the monotonic clock. */
+  #addRest(bank: string, begun: number): void {
+    const now = performance.now()
+    const from = Math.max(now, this.#restsUntil.get(bank) ?? 0)
+    this.#restsUntil.set(bank, Math.min(from + rest.factor * (now - begun), now + rest.msMost))
   }
 
   #hasRoom(bank: string): boolean {
@@ -137,7 +145,6 @@ export class Repeats {
       this.#caller.signal?.throwIfAborted()
       await this.#repeatPage(bank, span)
     }
-    await this.#repeatRedemptions(bank)
   }
 
   /**
@@ -150,7 +157,9 @@ export class Repeats {
     const span = money.unrepeated(bank)
     if (!span?.before || span.redemptionsFrom === span.before || this.#orders.countAt(bank).redemptions >= page) return
     const left = { ...span, from: Math.max(span.from, span.redemptionsFrom ?? 0) }
+    const begun = performance.now()
     const orders = await money.confirmedIn(bank, left, { limit: page + 1, skipsTransfers: true })
+    this.#addRest(bank, begun)
     const noted = money.putUnrepeated(bank, { ...span, redemptionsFrom: orders[page]?.time ?? span.before })
     await this.#orders.reopen(bank, orders.slice(0, page), [noted])
   }
