@@ -37,7 +37,8 @@ export class Submission extends Question<VerifiedAnswer> {
   }
 
   begin(link: ValidatorLink): void {
-    if (this.#needsMore) this.#ask(link)
+    // the other frame would take the place of an unsent one that asks
+    if (this.#needsMore || this.#asked.has(link)) this.#ask(link)
     else {
       this.#frames.other ??= this.#encode(false)
       this.#send(link, this.#frames.other)
