@@ -523,7 +523,7 @@ it('keeps the order of a backlog if several answers come at once', async () => {
   expect(answers.filter(({ verdict }) => verdict.refusal)).toEqual([])
 })
 
-it('has separate room for claims, and none of it for settlements', async () => {
+it('has a reserve for claims, and another for the rest and settlements', async () => {
   const { net, client } = await setUp()
   setLimits({ inFlightRecords: 1 })
   const first = publication(net)
@@ -546,6 +546,13 @@ it('has separate room for claims, and none of it for settlements', async () => {
     net.ledger.release()
     await answers
   }
+  // by themselves, claims get all the room
+  setLimits({ inFlightRecords: 4 })
+  net.ledger.isHolding = true
+  const answers = Promise.all([7, 8, 9, 10].map(nonce => client.submit(close(nonce, claim))))
+  await until(() => net.ledger.waitingRecords === 4)
+  net.ledger.release()
+  await answers
 })
 
 it('holds no record back behind repetitions of another while there is room', async () => {

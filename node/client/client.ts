@@ -49,15 +49,15 @@ export const networkTagOf = (network: Digest): string => network.slice(0, 16)
 
 const status = 0
 
-/** What is in flight, within a part of the limits, and what waits for room, oldest first. */
+/** What is in flight, and what waits for room, oldest first. */
 interface Line {
-  readonly part: number
   records: number
   bytes: number
   readonly waiting: (() => void)[]
 }
 
-const createLine = (part: number): Line => ({ part, records: 0, bytes: 0, waiting: [] })
+const fullness = ({ records, bytes }: Line): number =>
+  Math.max(records / clientSettings.inFlightRecords, bytes / clientSettings.inFlightBytes)
 
 class Client implements LedgerClient, RequestContext {
   readonly faults: number
@@ -76,8 +76,8 @@ class Client implements LedgerClient, RequestContext {
   readonly #submissions = new Map<Digest, Submission>()
   /** What was submitted in this turn of the event loop. */
   #fresh: Submission[] = []
-  readonly #claims = createLine(clientSettings.claimsPart)
-  readonly #others = createLine(1)
+  readonly #claims: Line = { records: 0, bytes: 0, waiting: [] }
+  readonly #others: Line = { records: 0, bytes: 0, waiting: [] }
   readonly #readyWaiters = new Set<{ count: number; resolve: () => void; reject: (error: Error) => void }>()
   readonly #book: AddressBook
   #lastId = status
@@ -173,7 +173,7 @@ class Client implements LedgerClient, RequestContext {
       const line = this.#lineOf(request.record)
       line.records -= 1
       line.bytes -= countedBytes(request.record)
-      this.#admit(line)
+      this.#admit()
     }
     if (this.#requests.size === 0) {
       clearInterval(this.#timer)
@@ -222,10 +222,11 @@ class Client implements LedgerClient, RequestContext {
   }
 
   /** Gives waiting records the room that there is, at once: one that lost its place could be shut out by its successors. */
-  #admit(line: Line): void {
-    const { inFlightRecords, inFlightBytes } = clientSettings
-    while (line.waiting.length > 0 && Math.max(line.records / inFlightRecords, line.bytes / inFlightBytes) < line.part)
-      line.waiting.shift()!()
+  #admit(): void {
+    const hasRoom = (line: Line): boolean =>
+      fullness(line) < clientSettings.lineReserve || fullness(this.#claims) + fullness(this.#others) < 1
+    for (const line of [this.#claims, this.#others])
+      while (line.waiting.length > 0 && hasRoom(line)) line.waiting.shift()!()
   }
 
   #lineOf(record: SignedRecord): Line {
@@ -239,9 +240,8 @@ class Client implements LedgerClient, RequestContext {
         else resolve((this.#submissions.get(record.digest) ?? this.#addSubmission(record)).answered)
       }
       if (this.#isClosed || this.#submissions.has(record.digest)) return begin()
-      const line = this.#lineOf(record)
-      line.waiting.push(begin)
-      this.#admit(line)
+      this.#lineOf(record).waiting.push(begin)
+      this.#admit()
     })
   }
 

@@ -4,8 +4,8 @@ export const clientSettings = {
   /** Submissions in progress, and their bytes; others wait. Less than a validator's mempool accepts from one client. */
   inFlightRecords: 4_096,
   inFlightBytes: 32 * 1024 * 1024,
-  /** Claims on channels are counted apart, against this part of both. */
-  claimsPart: 1 / 4,
+  /** The part of both that claims on channels get whatever else is in progress, and so do other records. */
+  lineReserve: 1 / 4,
   /** Bytes that may wait on one session before more is handed to it. */
   sessionBytes: 4 * 1024 * 1024,
   /** Bytes that may wait behind those; more than open requests ever need. Then the session starts anew. */
