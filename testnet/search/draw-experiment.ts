@@ -9,6 +9,7 @@ import { feignedLagFrom, withClientLinks, withFeignedLag } from './client-links.
 import { withOtherLoad } from './loads.ts'
 import { inSlowMotion, slowMotionFrom } from './slow-motion.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
+import { tightLimitsFrom } from './tight-limits.ts'
 import { keyAndStoreFrom, once, withKeyAndStoreLost, withTwists } from './twists.ts'
 
 const asText = (ms: number): string => `${ms}ms`
@@ -43,6 +44,7 @@ interface Named {
 
 /** Draws the experiment of a seed. At most f validators lie or lose their stores. */
 export function drawExperiment(seed: number): Manifest {
+  if (seed >= tightLimitsFrom) return drawExperiment(seed % tightLimitsFrom)
   if (seed >= slowMotionFrom) return inSlowMotion(seed, drawExperiment(seed % slowMotionFrom))
   const random = new Random(seed).fork(77)
   const count = random.pick([4, 4, 4, 4, 5, 7])

@@ -9,6 +9,7 @@ import { inScratch } from '../shared/scratch.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import { noBug, plantedBugNamed, plantedBugs } from './planted-bugs.ts'
 import { shortDays } from './spent-budgets.ts'
+import { tightLimits } from './tight-limits.ts'
 import { runChecked, runWholeSchedule } from './whole-system.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -42,7 +43,7 @@ test.for([
   }),
 )
 
-test.for(shortDays)('the day of a budget can be shortened in $file', ({ file, find }) => {
+test.for([...shortDays, ...tightLimits])('$find can be lowered in $file', ({ file, find }) => {
   expect(fs.readFileSync(join(root, file), 'utf8').split(find)).toHaveLength(2)
 })
 

@@ -7,6 +7,7 @@ import { checkWhole } from './checks/index.ts'
 import { drawExperiment } from './draw-experiment.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import { shortDays } from './spent-budgets.ts'
+import { isTight, tightLimits } from './tight-limits.ts'
 
 export interface WholeResult {
   readonly seed: number
@@ -47,7 +48,11 @@ export async function runChecked(
 ): Promise<WholeResult> {
   const { runSimulated } = await loadSimulated<typeof import('../simulated/experiment.ts')>(
     'testnet/simulated/experiment.ts',
-    [...(bug === undefined ? [] : patchesOf(plantedBugs)), ...(manifest.network.bytesPerDay ? shortDays : [])],
+    [
+      ...(bug === undefined ? [] : patchesOf(plantedBugs)),
+      ...(manifest.network.bytesPerDay ? shortDays : []),
+      ...(isTight(seed, manifest) ? tightLimits : []),
+    ],
   )
   const reached = plant(bug)
   const { signal } = new AbortController()

@@ -139,6 +139,15 @@ export const validatorBugs: readonly PlantedBug[] = [
     change('node/client/submission.ts', 'if (now < this.#repeatAt) return', 'if (now < this.#repeatAt || BUG) return'),
   ),
   bug(
+    'backlog-reordered',
+    'records that wait for room in a client are overtaken by their successors',
+    change(
+      'node/client/client.ts',
+      'line.waiting.shift()!()',
+      "line.waiting[line.waiting.length > 1 && BUG ? 'pop' : 'shift']()!()",
+    ),
+  ),
+  bug(
     'nobody-else-asked',
     'a client asks no other validator when one that it asked goes away',
     change(
