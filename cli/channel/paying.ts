@@ -4,7 +4,7 @@ import { constants, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { isatty } from 'node:tty'
-import { deadline } from '../../node/deadline.ts'
+import { deadline, following } from '../../node/deadline.ts'
 import { abandon } from '../../node/shut-down.ts'
 import { syncPath } from '../../node/storage/folders.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
@@ -221,14 +221,17 @@ class Run {
       if (over.aborted) give()
       else over.addEventListener('abort', give, { once: true })
     })
+    const paying = following(over)
     // one payer for each unit that may be ahead; each pays again when its unit has arrived
-    const payers = Array.from({ length: ahead }, () => this.#payOn(over))
+    const payers = Array.from({ length: ahead }, () => this.#payOn(paying))
     await Promise.race([Promise.all(payers), impatient])
   }
 
-  async #payOn(over: AbortSignal): Promise<void> {
+  /** A failure aborts `paying`, so that payers who wait for their time sign nothing more. */
+  async #payOn(paying: AbortController): Promise<void> {
+    const over = paying.signal
     const { rate } = this.#options
-    while (this.#begun < this.total && !over.aborted && this.#ended === null) {
+    while (this.#begun < this.total && !over.aborted) {
       this.#begun += 1
       if (rate !== undefined) {
         const dueAt = Math.max(this.#nextAt, performance.now() - catchUpMs)
@@ -246,6 +249,7 @@ class Run {
       } catch (error) {
         const { message, hint } = toMupibError(error)
         this.#ended ??= hint === undefined ? message : `${message} (${hint})`
+        paying.abort()
       }
     }
   }

@@ -896,6 +896,14 @@ describe('a channel of a wallet', () => {
     expect(onGap).not.toHaveBeenCalled()
   })
 
+  it('is paid no further at a rate once a payment has failed', async () => {
+    const pair = await Pair.start()
+    await pair.open()
+    const pay = vi.spyOn(ChannelClient.prototype, 'pay').mockRejectedValue(new MupibError('refused', 'no'))
+    expect(await pair.pay(4, { rate: 2, ahead: 4 })).toMatchObject({ ended: 'no' })
+    expect(pay).toHaveBeenCalledOnce()
+  })
+
   it('does not make up for an outage if it is paid at a rate', async () => {
     const pair = await Pair.start()
     await pair.open(100)
