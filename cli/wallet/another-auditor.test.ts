@@ -6,12 +6,14 @@ import { afterEach, expect, it, vi } from 'vitest'
 import { eventually } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { signStatement } from '../../proto/statements.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { transactionsOf } from '../auditor/store.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
-import { keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
+import { keepCopy, payWith, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
+import { Auditors } from '../vendor/auditors.ts'
 import type { Sale } from '../vendor/store.ts'
 import type { Till } from '../vendor/till.ts'
 import { backUp, restoreWallet } from './operations.ts'
@@ -62,6 +64,27 @@ function misdirect({ given, presentation }: Sale, { home }: Till, auditor: Audit
   const misled = signStatement({ ...presentation.statement, auditor: auditor.home.name }, home.key)
   return auditor.intake.present({ ...given, presentation: misled }, home.certificate)
 }
+
+it('has its payment presented there again while the till still waits for the first', async () => {
+  const { kiosk, wallet } = await setUp()
+  const { network, key, certificate } = wallet.home
+  const tokens = wallet.book.tokensIn('free')
+  const take = (auditor: string, at: number) => {
+    const payment = payWith(network, key, [tokens[at]!], { vendor: 'kiosk', auditor })
+    return kiosk.till.take({ certificate: certificate.der, payment })
+  }
+  const away = new MupibError('unreachable', 'away')
+  const silence = withResolvers()
+  const present = vi
+    .spyOn(Auditors.prototype, 'present')
+    .mockRejectedValueOnce(away)
+    .mockImplementationOnce(() => silence.promise.then(() => Promise.reject(away)))
+    .mockRejectedValueOnce(away)
+  await take('auditor', 0)
+  await eventually(() => expect(present).toHaveBeenCalledTimes(2))
+  await take('auditor-2', 1)
+  await eventually(() => expect(present).toHaveResolved()).finally(silence.resolve)
+})
 
 it('pays there although a vendor has shown it a payment for the first', async () => {
   const { second, kiosk, wallet } = await setUp()
