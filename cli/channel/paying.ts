@@ -1,5 +1,6 @@
 // Pays in a channel at some rate, for a time or a number of payments, as `channel pay` does.
 
+import { setMaxListeners } from 'node:events'
 import { constants, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -222,6 +223,7 @@ class Run {
       else over.addEventListener('abort', give, { once: true })
     })
     const paying = following(over)
+    setMaxListeners(ahead + 1, paying.signal)
     // one payer for each unit that may be ahead; each pays again when its unit has arrived
     const payers = Array.from({ length: ahead }, () => this.#payOn(paying))
     await Promise.race([Promise.all(payers), impatient])
