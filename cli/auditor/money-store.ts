@@ -269,11 +269,8 @@ export class MoneyStore {
     const keyAt = (time: number): Uint8Array => actorKey(actorPrefixes.confirmed, ended(bank), time)
     const gte = keyAt(from)
     const found: Confirmed[] = []
-    for await (const [key, row] of this.#database.iterate({
-      gte,
-      lt: keyAt(before),
-      reverse: which.reverse ?? false,
-    })) {
+    const range = { gte, lt: keyAt(before), reverse: which.reverse ?? false }
+    for await (const [key, row] of this.#database.iterate(range)) {
       const isTransfer = row.length === 0
       if (isTransfer && which.skipsTransfers) continue
       const id = toHex(key.subarray(gte.length, gte.length + 32))

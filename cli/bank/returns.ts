@@ -48,6 +48,7 @@ export class Returns {
    * can fill the ledger's queue.
    */
   readonly #turns = new TurnOfEach<AccountId>()
+  /** By payment. Repeats wait here, where they can leave; another return must stay, since its tokens may expire. */
   readonly #attempts = new TurnOfEach<Digest>()
   readonly #taking = new Set<SignedReturn>()
 
