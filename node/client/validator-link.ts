@@ -46,7 +46,8 @@ export class ValidatorLink {
   /** The newest final height that it has reported. */
   height: number | undefined
   readonly #session: ClientSession
-  readonly #queues = [new Map<unknown, Uint8Array>(), new Map<unknown, Uint8Array>()] as const
+  readonly #urgent = new Map<unknown, Uint8Array>()
+  readonly #backlog = new Map<unknown, Uint8Array>()
   #queuedBytes = 0
   #isWaiting = false
 
@@ -68,7 +69,8 @@ export class ValidatorLink {
         handlers.onUp(this)
       },
       onDown: () => {
-        for (const queue of this.#queues) queue.clear()
+        this.#urgent.clear()
+        this.#backlog.clear()
         this.#queuedBytes = 0
         handlers.onDown(this)
       },
@@ -93,7 +95,7 @@ export class ValidatorLink {
    */
   send(frame: Uint8Array, { key = Symbol(), mayWait = false }: Placing = {}): void {
     if (!this.isUp) return
-    const queue = this.#queues[mayWait ? 1 : 0]
+    const queue = mayWait ? this.#backlog : this.#urgent
     this.#queuedBytes += weightOf(frame) - weightOf(queue.get(key))
     queue.set(key, frame)
     // Other validators settle the requests, so one that does not read would make the queue grow for ever.
@@ -107,7 +109,7 @@ export class ValidatorLink {
 
   #pump(): void {
     if (this.#isWaiting) return
-    for (const queue of this.#queues)
+    for (const queue of [this.#urgent, this.#backlog])
       for (const [key, frame] of queue) {
         if (this.#session.bufferedBytes >= clientSettings.sessionBytes) break
         // a session that accepts nothing is about to end; waiting for it to drain would spin and hide its end
