@@ -82,11 +82,7 @@ function addUpAndDown(testnet: Command): void {
       ),
     )
     .option('--withholding <bp>', 'what auditors withhold, in basis points (default: 2000)', wholeNumber(0, 10_000))
-    .option(
-      '--base-port <port>',
-      'use the ports from this one on (default: the system chooses)',
-      wholeNumber(1, 65_535),
-    )
+    .option('--base-port <port>', 'use the ports from this one on (default: free ones)', wholeNumber(1, 65_535))
     .option(
       '--no-relay',
       'have validators reach each other directly: partition, heal and delay need a relay between them',

@@ -7,9 +7,18 @@ import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { createNetwork, localTiming } from './create.ts'
-import { editConfig, openNetwork, peersFileBehindRelay, validatorNames, withVendor, writeJson } from './folders.ts'
+import {
+  editConfig,
+  openNetwork,
+  peersFileBehindRelay,
+  portsFileOf,
+  validatorNames,
+  withVendor,
+  writeJson,
+} from './folders.ts'
 import { upNetwork } from './network.ts'
 import { renewPorts } from './ports.ts'
+import { makeVendor } from './vendors.ts'
 
 let home: string
 
@@ -79,6 +88,20 @@ describe('createNetwork', () => {
     }
   })
 
+  test('no process gets a port that the system may hand to another while it is down', async () => {
+    const network = withVendor(await createNetwork(home, { validators: ['v1', 'v2'], relay: true }), 'late')
+    await makeVendor(network, network.vendors[0]!, [])
+    const files = [...network.actors.map(({ configFile }) => configFile), portsFileOf(network.relay!)]
+    const ports = files.flatMap(file =>
+      fs
+        .readFileSync(file, 'utf8')
+        .match(/(?<=tcp\/|"(port|v\d)": ?)\d+/g)!
+        .map(Number),
+    )
+    expect(new Set(ports).size).toBe(10)
+    expect(ports.filter(port => port === 0 || port >= 32_768)).toEqual([])
+  })
+
   test('a taken port is named, and nothing is written', async () => {
     const taken = net.createServer()
     await new Promise<void>(resolve => taken.listen(0, '127.0.0.1', resolve))
@@ -105,8 +128,8 @@ describe('createNetwork', () => {
 describe('upNetwork', () => {
   test('refuses options that differ from what the network has', async () => {
     const { dir } = await createNetwork(home, { validators: ['v1'], vendors: ['kiosk'], blockSize: 7 })
-    const starting = (line: string): never => {
-      throw new Error(line)
+    const starting = (line: string): void => {
+      if (line.startsWith('starting')) throw new Error(line)
     }
     const has = { validators: 1, banks: 1, auditors: 1, vendors: 1, blockSize: 7, withholding: 2_000 }
     const others = [
@@ -133,8 +156,7 @@ describe('upNetwork', () => {
     await renewPorts(network, undefined, () => {})
     const read = (file: string): unknown => JSON.parse(fs.readFileSync(file, 'utf8'))
     expect(books.map(read)).toEqual([{}, {}, { foreign: 'kept' }])
-    expect(read(network.bank.configFile)).toMatchObject({ http: { port: 0 } })
-    expect(read(network.validators[0]!.configFile)).toMatchObject({ listen: ['/ip4/127.0.0.1/tcp/0'] })
+    for (const { configFile } of network.actors) expect(fs.readFileSync(configFile, 'utf8')).not.toContain(String(port))
   })
 
   test('takes away only what it brought if it cannot make the network', async () => {

@@ -25,12 +25,12 @@ import {
   writeJson,
   writeNetworkFile,
 } from './folders.ts'
-import { checkPorts, type Listening, type Ports, portsFrom } from './ports.ts'
+import { choosePorts, type Listening, type NetworkPorts, type Ports } from './ports.ts'
 
 export interface NetworkOptions extends Partial<NetworkNames> {
   /** Names of the validators; their order is that of genesis. */
   readonly validators: readonly string[]
-  /** First port of the range to use; left out, the system chooses the ports. */
+  /** First port of the range to use; left out, free ones are found. */
   readonly basePort?: number
   /** W0 of the auditors: tokens in a new user's blocks. */
   readonly blockSize?: number
@@ -230,8 +230,12 @@ export function actorConfig(
   }
 }
 
-function writeFolders(network: NetworkFiles, identity: NetworkIdentity, options: NetworkOptions): void {
-  const ports = portsFrom(network, options.basePort)
+function writeFolders(
+  network: NetworkFiles,
+  identity: NetworkIdentity,
+  ports: NetworkPorts,
+  options: NetworkOptions,
+): void {
   writeParty(network.authorityFolder, identity.authority)
   for (const { certificate } of identity.vendors) keepIssued({ folder: network.authorityFolder }, certificate)
   for (const client of identity.clientAuditors) writeParty(path.join(network.clientsFolder, client.name), client)
@@ -284,14 +288,14 @@ export async function createNetwork(dir: string, options: NetworkOptions): Promi
   const names = { auditors: defaultAuditors, vendors: [], ...options }
   checkPartyNames(names)
   const network = networkFiles(dir, names)
-  await checkPorts(portsFrom(network, options.basePort))
+  const ports = await choosePorts(network, options.basePort)
   const identity = await createIdentity(options)
   checkFree(network.dir, leftByMaking)
   const draft = networkFiles(path.join(dir, draftName), names)
   const removeDraft = (): void => fs.rmSync(draft.dir, { recursive: true, force: true })
   try {
     removeDraft()
-    writeFolders(draft, identity, options)
+    writeFolders(draft, identity, ports, options)
     moveIntoPlace(draft, network)
   } catch (error) {
     throw toMupibError(error)

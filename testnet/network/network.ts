@@ -26,6 +26,7 @@ import {
   validatorNames,
   writeJson,
 } from './folders.ts'
+import { releasePorts } from './port-blocks.ts'
 import { keepPorts, readLinkPorts, renewPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
@@ -104,7 +105,7 @@ function networkOptions({ validators, banks, auditors, vendors, relay, clients, 
 /** Is there while a runner lives that the network's processes are to end with. */
 const attachedFile = ({ dir }: NetworkFiles): string => path.join(dir, '.attached')
 
-/** Takes a network's folder for this process alone. Throws `already_running`, and `usage` if something else is in it. */
+/** Takes a network's folder for this process alone; its ports are released with it. Throws `already_running`, and `usage` if something else is in it. */
 async function takeFolder(dir: string): Promise<Unlock> {
   if (!networkExists(dir)) checkFree(dir, leftByMaking)
   const unlock = await lockFolder(dir)
@@ -114,7 +115,10 @@ async function takeFolder(dir: string): Promise<Unlock> {
     })
   // of a network whose folder was deleted while it ran
   if (!networkExists(dir)) await killStrays(dir)
-  return unlock
+  return () => {
+    releasePorts(path.resolve(dir))
+    return unlock()
+  }
 }
 
 async function openOrCreate(dir: string, options: UpOptions, progress: Progress): Promise<NetworkFiles> {

@@ -1,10 +1,11 @@
-// Ports of a local network: chosen by the system unless a base port is given, which is checked before anything starts.
+// Ports of a local network: reserved, or from a given base port on, and checked before anything starts.
 import * as net from 'node:net'
 import * as path from 'node:path'
 import { readJson, statOf } from '../../cli/shared/files.ts'
 import type { RunInfo } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Actor, editConfig, type NetworkFiles, peersFileBehindRelay, portsFileOf, writeJson } from './folders.ts'
+import { releasePorts, reserveAgain, reservePorts } from './port-blocks.ts'
 import type { LinkPorts } from './relay/relay.ts'
 
 /** Ports of one process: for other nodes (validators only), for HTTP, and for links (the relay only). 0 lets the system choose. */
@@ -14,14 +15,28 @@ export interface Ports {
   readonly links?: LinkPorts
 }
 
+export type NetworkPorts = ReadonlyMap<string, Ports>
+
 /** The ports of a relay's links as it keeps them; none if it never ran. */
 export const readLinkPorts = (file: string): LinkPorts =>
   statOf(file) === undefined ? {} : (readJson(file, 'bad_config') as LinkPorts)
 
-/** Ports of each process by name: two for each validator, then one for each of the others; the relay has one more for each direction. */
-export function portsFrom(network: NetworkFiles, basePort: number | undefined): ReadonlyMap<string, Ports> {
-  let next = basePort ?? 0
-  const take = (): number => (basePort === undefined ? 0 : next++)
+/**
+ * Free ports of each process by name: two for each validator, then one for each of the others; the relay has one more
+ * for each direction. Throws `usage`, `port_taken` and `permission`.
+ */
+export async function choosePorts(network: NetworkFiles, basePort: number | undefined): Promise<NetworkPorts> {
+  let count = 0
+  const inOrder = portsFrom(network, () => (basePort ?? 0) + count++)
+  if (basePort !== undefined) {
+    await checkPorts(inOrder)
+    return inOrder
+  }
+  const reserved = await reservePorts(network.dir, count)
+  return portsFrom(network, () => reserved.shift()!)
+}
+
+function portsFrom(network: NetworkFiles, take: () => number): NetworkPorts {
   return new Map(
     network.actors.map(actor => {
       const ports = { node: actor.kind === 'validator' ? take() : 0, http: take() }
@@ -29,6 +44,9 @@ export function portsFrom(network: NetworkFiles, basePort: number | undefined): 
     }),
   )
 }
+
+const listOf = ({ node, http, links = {} }: Ports): number[] =>
+  [node, http, ...Object.values(links).flatMap(to => Object.values(to))].filter(port => port !== 0)
 
 function linkPorts({ validators }: NetworkFiles, take: () => number): LinkPorts {
   const portsOf = (from: string): [string, number][] =>
@@ -45,10 +63,9 @@ function tryPort(port: number): Promise<void> {
 }
 
 /** Throws `port_taken` naming the first port of the range that something else listens on, `permission` if it may not be used. */
-export async function checkPorts(ports: ReadonlyMap<string, Ports>): Promise<void> {
-  for (const [name, { node, http, links }] of ports) {
-    const linked = Object.values(links ?? {}).flatMap(to => Object.values(to))
-    for (const port of [node, http, ...linked].filter(candidate => candidate !== 0)) {
+async function checkPorts(ports: NetworkPorts): Promise<void> {
+  for (const [name, own] of ports) {
+    for (const port of listOf(own)) {
       if (port > 65_535)
         throw new MupibError('usage', `${name} would get port ${port}`, { hint: 'choose a lower --base-port' })
       try {
@@ -61,7 +78,7 @@ export async function checkPorts(ports: ReadonlyMap<string, Ports>): Promise<voi
             cause: error,
           })
         throw new MupibError('port_taken', `port ${port}, meant for ${name}, is taken`, {
-          hint: 'choose another --base-port, or leave it out to let the system choose',
+          hint: 'choose another --base-port, or leave it out to get free ports',
           port,
           cause: error,
         })
@@ -93,7 +110,7 @@ export function keepPorts(actor: Actor, run: RunInfo): void {
   }))
 }
 
-function writePorts(network: NetworkFiles, ports: ReadonlyMap<string, Ports>): void {
+function writePorts(network: NetworkFiles, ports: NetworkPorts): void {
   // A copy of this network may be what listens at the old addresses. Its processes have the same keys.
   const behindRelay = network.relay ? network.validators.map(({ name }) => peersFileBehindRelay(name)) : []
   for (const file of [network.peersFile, ...behindRelay]) writeJson(path.resolve(network.dir, file), {})
@@ -110,8 +127,8 @@ function writePorts(network: NetworkFiles, ports: ReadonlyMap<string, Ports>): v
 }
 
 /**
- * Gives a stopped network other ports if a base port is given, or if one of its own is taken: the system hands them to
- * other programs while it is down. Throws `port_taken` (only with a base port) and `permission`.
+ * Gives a stopped network other ports if a base port is given, or if one of its own was taken while it was down.
+ * Throws `usage`, `port_taken` and `permission`.
  */
 export async function renewPorts(
   network: NetworkFiles,
@@ -120,12 +137,13 @@ export async function renewPorts(
 ): Promise<void> {
   if (basePort === undefined)
     try {
-      return await checkPorts(new Map(network.actors.map(actor => [actor.name, portsOf(actor)])))
+      const kept = new Map(network.actors.map(actor => [actor.name, portsOf(actor)]))
+      if (await reserveAgain(network.dir, [...kept.values()].flatMap(listOf))) return await checkPorts(kept)
+      progress('its ports were given to somebody else: the network gets new ones')
     } catch (error) {
       if (!(error instanceof MupibError) || error.code !== 'port_taken') throw error
-      progress(`${error.message}: the system chooses new ports`)
+      progress(`${error.message}: the network gets new ports`)
     }
-  const ports = portsFrom(network, basePort)
-  await checkPorts(ports)
-  writePorts(network, ports)
+  releasePorts(network.dir)
+  writePorts(network, await choosePorts(network, basePort))
 }

@@ -20,6 +20,7 @@ import {
   writeNetworkFile,
 } from './folders.ts'
 import { type Progress, startServices } from './network.ts'
+import { reservePorts } from './port-blocks.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 
 /** Days that a vendor's certificate holds. */
@@ -34,7 +35,8 @@ export async function makeVendor(
 ): Promise<void> {
   await issue({ dir: network.dir }, name, { role: 'vendor', out: folder, days: certificateDays })
   const shared = path.relative(folder, network.dir)
-  const listening = { http: { host: '127.0.0.1', port: 0 } }
+  const [port] = await reservePorts(network.dir, 1)
+  const listening = { http: { host: '127.0.0.1', port: port! } }
   const addresses = readJson(network.servicesFile, 'bad_config') as Record<string, string>
   // one without an address has not joined yet
   const auditors = network.names.auditors.filter(auditor => auditor in addresses)

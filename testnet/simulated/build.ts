@@ -46,6 +46,7 @@ const forOurs: Readonly<Record<string, string>> = {
   'testnet/experiments/real/store-files.ts': 'store-files.ts',
   'testnet/experiments/simulated-engine.ts': 'no-simulation.ts',
   'testnet/network/folder-lock.ts': 'folder-lock.ts',
+  'testnet/network/port-blocks.ts': 'port-blocks.ts',
   'testnet/search/run.ts': 'no-simulation.ts',
 }
 

@@ -1,0 +1,83 @@
+// Ports that stay a network's while one of its processes is down (docs/decisions/local-processes.md).
+import { randomInt } from 'node:crypto'
+import * as net from 'node:net'
+import { MupibError } from '../../proto/errors.ts'
+
+/**
+ * Above the ports that browsers refuse. Below CometBFT's, and those that Linux, macOS and Windows hand out by
+ * themselves. Not round, so that a range which somebody chose by hand rarely looks like a block.
+ */
+const [lowest, end] = [10_243, 26_627]
+/** The first port of a block is its lock: whoever listens there has the others. */
+const blockSize = 32
+const blocks = (end - lowest) / blockSize
+
+/** The blocks that this process holds, by their first port. */
+const held = new Map<number, { readonly owner: string; readonly lock: net.Server; readonly unused: number[] }>()
+
+/** Resolves with nothing if the port is taken. */
+function occupy(port: number): Promise<net.Server | undefined> {
+  return new Promise((resolve, reject) => {
+    const server = net.createServer(socket => socket.destroy()).unref()
+    server.on('error', (error: NodeJS.ErrnoException) =>
+      error.code === 'EADDRINUSE' ? resolve(undefined) : reject(error),
+    )
+    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => resolve(server))
+  })
+}
+
+/** Takes a block unless any of its ports is in use: a detached network has nobody to hold its lock. */
+async function takeBlock(owner: string, first: number): Promise<number[] | undefined> {
+  const lock = await occupy(first)
+  if (!lock) return undefined
+  const ports = Array.from({ length: blockSize - 1 }, (_, index) => first + 1 + index)
+  for (const port of ports)
+    if (!(await occupy(port))?.close()) {
+      lock.close()
+      return undefined
+    }
+  held.set(first, { owner, lock, unused: ports })
+  return ports
+}
+
+/**
+ * Returns free ports that no other owner gets, in any process, until `releasePorts` or the end of this process.
+ * Throws `port_taken` if there are not enough.
+ */
+export async function reservePorts(owner: string, count: number): Promise<number[]> {
+  const ports: number[] = []
+  const takeFrom = (unused: number[] = []) => ports.push(...unused.splice(0, count - ports.length))
+  for (const block of held.values()) if (block.owner === owner) takeFrom(block.unused)
+  // from anywhere, so that a stopped network is likely to find its own free again
+  const start = randomInt(blocks)
+  for (let tried = 0; ports.length < count; tried++) {
+    if (tried === blocks)
+      throw new MupibError('port_taken', `too few ports are free from ${lowest} to ${end - 1}`, {
+        hint: 'stop another network, or give --base-port',
+      })
+    takeFrom(await takeBlock(owner, lowest + ((start + tried) % blocks) * blockSize))
+  }
+  return ports
+}
+
+/** Reserves again what `reservePorts` once returned, and ignores other ports. Returns false if somebody else has any. */
+export async function reserveAgain(owner: string, ports: readonly number[]): Promise<boolean> {
+  releasePorts(owner)
+  // a vendor that joined while another was down may have got the same port
+  if (new Set(ports).size < ports.length) return false
+  for (const first of ports.map(port => port - 1)) {
+    if (first < lowest || first >= end || (first - lowest) % blockSize !== 0 || ports.includes(first)) continue
+    const lock = await occupy(first)
+    if (!lock) return false
+    held.set(first, { owner, lock, unused: [] })
+  }
+  return true
+}
+
+export function releasePorts(owner: string): void {
+  for (const [first, block] of held)
+    if (block.owner === owner) {
+      block.lock.close()
+      held.delete(first)
+    }
+}
