@@ -18,6 +18,7 @@ import { lockFolder, lockName, type Unlock, wasLocked } from './folder-lock.ts'
 import {
   type Actor,
   defaultVendors,
+  editConfig,
   type NetworkFiles,
   networkExists,
   openNetwork,
@@ -250,12 +251,13 @@ export async function startServices(
   signal?: AbortSignal,
   onStarted: (started: StartedProcess) => void = () => {},
 ): Promise<void> {
-  const known = readJson(network.servicesFile, 'bad_config') as Record<string, string>
+  const addresses: Record<string, string> = {}
   await startAll(network, services, progress, signal, started => {
-    known[started.actor.name] = started.run.http
+    addresses[started.actor.name] = started.run.http
     onStarted(started)
   })
-  writeJson(network.servicesFile, known)
+  // read only now, because others may have joined meanwhile
+  editConfig(network.servicesFile, () => addresses)
 }
 
 /**

@@ -7,8 +7,8 @@ import { readJson } from '../../cli/shared/files.ts'
 import { readRunFile } from '../../cli/shared/run-file.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { killUnder } from './control.ts'
-import { actorNamed, openNetwork } from './folders.ts'
-import { type RunningNetwork, upNetwork } from './network.ts'
+import { actorNamed, editConfig, openNetwork } from './folders.ts'
+import { type RunningNetwork, startServices, upNetwork } from './network.ts'
 import { processesUnder } from './process-table.ts'
 import { addVendors } from './vendors.ts'
 
@@ -35,6 +35,13 @@ test('a folder that somebody else made among the vendors is left alone', async (
   fs.writeFileSync(key, 'mine')
   await expect(addVendors(network.files, ['mine'], [], ignore)).rejects.toMatchObject({ code: 'name_taken' })
   expect(fs.readFileSync(key, 'utf8')).toBe('mine')
+})
+
+test('an address that is added while services start is kept', async () => {
+  const starting = startServices(network.files, [], ignore)
+  editConfig(network.files.servicesFile, () => ({ other: 'http://127.0.0.1:1' }))
+  await starting
+  expect(readJson(network.files.servicesFile, 'bad_config')).toHaveProperty('other')
 })
 
 test(
