@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { createHost, type Host, peerIdFromPublicKey } from '../../node/p2p/host.ts'
 import { openSession } from '../../node/p2p/sessions.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
+import { steadyAddress } from '../../node/testing/p2p.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'
 import { decodeRelease, linkOf } from '../../proto/channel/payment.ts'
@@ -54,7 +55,6 @@ class World {
   #clientHost!: Host
   #vendorHost!: Host
   #vendor!: ChannelVendor
-  #address = '/ip4/127.0.0.1/tcp/0'
 
   constructor(options: Partial<ChannelVendorOptions> = {}) {
     this.options = options
@@ -69,7 +69,7 @@ class World {
   }
 
   async startVendor(): Promise<void> {
-    const host = await startHost(vendorSeed, [this.#address])
+    const host = await startHost(vendorSeed, [steadyAddress])
     this.#vendorHost = host
     this.#vendor = new ChannelVendor({
       host,
@@ -86,7 +86,6 @@ class World {
     })
     await this.#vendor.start()
     await host.start()
-    this.#address = host.multiaddrs()[0]!.replace(/\/p2p\/.*/, '')
   }
 
   async crashVendor(): Promise<void> {
@@ -132,7 +131,7 @@ class World {
     })
     const { client } = this
     toStop.push(() => client.stop())
-    this.client.connect(this.#clientHost, [this.#address])
+    this.client.connect(this.#clientHost, [steadyAddress])
   }
 
   /** Sends messages on a new stream of the client or another host, and waits until the vendor ends it. */
@@ -142,7 +141,7 @@ class World {
         host,
         peerId: this.#vendorHost.peerId,
         protocol: channelProtocol,
-        multiaddrs: [this.#address],
+        multiaddrs: [steadyAddress],
         random: () => 0,
         onUp: () => messages.map(message => session.send(encodeMessage(message))),
         onFrame: () => {},

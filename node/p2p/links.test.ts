@@ -8,6 +8,7 @@ import {
   numberOf,
   peerIdOf,
   seedOf,
+  steadyAddress,
   stopAfter,
   type TestHost,
   validators,
@@ -117,8 +118,8 @@ describe('links', () => {
   })
 
   it('come back when a node restarts with the same key on the same port', async () => {
-    const [a, b] = await pair()
-    const listen = b.host.multiaddrs().map(address => address.split('/p2p/')[0]!)
+    const listen = [steadyAddress]
+    const [a, b] = await pair({ listen })
     let last = b
     for (let round = 1; round <= 3; round += 1) {
       await last.links.stop()

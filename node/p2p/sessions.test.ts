@@ -1,6 +1,15 @@
 import type { Stream } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { admit, createTestHost, numbered, numberOf, peerIdOf, stopAfter, type TestHost } from '../testing/p2p.ts'
+import {
+  admit,
+  createTestHost,
+  numbered,
+  numberOf,
+  peerIdOf,
+  steadyAddress,
+  stopAfter,
+  type TestHost,
+} from '../testing/p2p.ts'
 import { eventually, until } from '../testing/waiting.ts'
 import type { PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
@@ -213,13 +222,13 @@ describe('client sessions', () => {
       sessions.push(session)
       return { onFrame: () => {} }
     }
-    const first = await createServer(accept)
+    const listen = [steadyAddress]
+    const first = await createServer(accept, { listen })
     const client = await createClient(2)
     const { session, ups } = open(client, first)
     await until(() => session.isUp && sessions.length === 1)
     await sessions[0]!.close()
     await until(() => ups.length === 2 && sessions.length === 2)
-    const listen = first.host.multiaddrs().map(address => address.split('/p2p/')[0]!)
     await first.server.stop()
     await first.host.stop()
     await createServer(accept, { listen })

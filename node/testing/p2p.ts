@@ -20,6 +20,13 @@ export function peerIdOf(number: number): string {
   return peerIdFromPublicKey(signingKeyFromSeed(seedOf(number)).publicKey)
 }
 
+/**
+ * For a test that stops listening and begins again. The system hands out no such port, local networks take lower ones,
+ * and test files that run at the same time have different processes.
+ */
+export const steadyPort = 28_000 + (process.pid % 4_000)
+export const steadyAddress = `/ip4/127.0.0.1/tcp/${steadyPort}`
+
 export interface TestHost {
   host: Host
   events: NetworkEvent[]

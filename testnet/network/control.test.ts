@@ -8,6 +8,7 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { writeRunFile } from '../../cli/shared/run-file.ts'
+import { steadyPort } from '../../node/testing/p2p.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { killActor, killUnder, pauseActor, stopActor, stopNetwork } from './control.ts'
 import { type Actor, networkFiles } from './folders.ts'
@@ -122,15 +123,15 @@ describe('stopActor', () => {
 
 test.skipIf(process.platform !== 'linux')('a process that was killed has let go of its port', async () => {
   const actor = v1()
-  const portFile = path.join(home, 'port')
-  const listen = `require('net').createServer().listen(0, '127.0.0.1', function () {
-    require('fs').writeFileSync(${JSON.stringify(portFile)}, String(this.address().port)) })`
+  const listening = path.join(home, 'listening')
+  const listen = `require('net').createServer().listen(${steadyPort}, '127.0.0.1', function () {
+    require('fs').writeFileSync(${JSON.stringify(listening)}, '') })`
   // takes a while to give back, and until then files and sockets stay open
   const memory = 'globalThis.held = Array.from({ length: 8 }, () => Buffer.alloc(64 << 20, 1))'
   await bystander(actor.command, `${listen};${memory}`)
-  await eventually(() => expect(fs.existsSync(portFile)).toBe(true))
+  await eventually(() => expect(fs.existsSync(listening)).toBe(true))
   await killActor(actor)
-  const server = net.createServer().listen(Number(fs.readFileSync(portFile, 'utf8')), '127.0.0.1')
+  const server = net.createServer().listen(steadyPort, '127.0.0.1')
   await once(server, 'listening')
   server.close()
 })

@@ -5,6 +5,7 @@ import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { steadyAddress } from '../../node/testing/p2p.ts'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { createNetwork, localTiming } from './create.ts'
 import {
@@ -151,12 +152,13 @@ describe('upNetwork', () => {
     const books = [network.peersFile, path.join(home, peersFileBehindRelay('v1')), network.servicesFile]
     for (const file of books) writeJson(file, { bank: 'old', foreign: 'kept' })
     editConfig(network.bank.configFile, () => ({ http: { host: '127.0.0.1', port } }))
-    editConfig(network.validators[0]!.configFile, () => ({ listen: [`/ip4/127.0.0.1/tcp/${port}`] }))
+    editConfig(network.validators[0]!.configFile, () => ({ listen: [steadyAddress] }))
     await expect(upNetwork(home, { basePort: port }, () => {})).rejects.toMatchObject({ code: 'port_taken' })
     await renewPorts(network, undefined, () => {})
     const read = (file: string): unknown => JSON.parse(fs.readFileSync(file, 'utf8'))
     expect(books.map(read)).toEqual([{}, {}, { foreign: 'kept' }])
-    for (const { configFile } of network.actors) expect(fs.readFileSync(configFile, 'utf8')).not.toContain(String(port))
+    for (const { configFile } of network.actors)
+      expect(fs.readFileSync(configFile, 'utf8')).not.toMatch(new RegExp(`${port}|${steadyAddress}`))
   })
 
   test('takes away only what it brought if it cannot make the network', async () => {

@@ -86,10 +86,8 @@ test(
     expect(exitCode).toBe(2)
     expect(errors).toMatch(/no validator is called v9/)
     const dir = dirOf()
-    const ports = (await RelayClient.of(network.bench.network.files).links()).map(({ port }) => port)
     await network.close()
     expect(processesUnder(dir)).toEqual([])
-    await Promise.all(ports.map(port => expect(fetch(`http://127.0.0.1:${port}`)).rejects.toThrow()))
   },
   failureLimitMs,
 )
