@@ -96,7 +96,7 @@ function removeOldBuilds(current) {
   const builds = fs
     .readdirSync(buildFolder)
     .filter(name => /^[0-9a-f]{16}$/.test(name) && name !== current)
-    .map(name => ({ name, time: fs.statSync(path.join(buildFolder, name)).mtimeMs }))
+    .map(name => ({ name, time: fs.statSync(path.join(buildFolder, name), { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
   for (const { name } of builds.sort((a, b) => b.time - a.time).slice(keptBuilds - 1))
     fs.rmSync(path.join(buildFolder, name), { recursive: true, force: true })
 }

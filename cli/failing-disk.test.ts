@@ -49,14 +49,16 @@ const diskFull = new MupibError('disk_full', 'full')
 
 /** Has a command's first file fail, then another command's second, and so on. Repeats each. Returns the names that they used. */
 async function failEachFile(command: (name: string) => string): Promise<string[]> {
-  const { renameSync } = fs
   for (const names: string[] = []; ; ) {
     const args = command(`n${names.length}`).split(' ')
     let left = names.push(`n${names.length}`)
-    vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
-      if (--left === 0) throw systemError('ENOSPC')
-      renameSync(from, to)
-    })
+    for (const name of ['renameSync', 'linkSync'] as const) {
+      const move = fs[name]
+      vi.spyOn(fs, name).mockImplementation((from, to) => {
+        if (--left === 0) throw systemError('ENOSPC')
+        move(from, to)
+      })
+    }
     syncBuiltinESMExports()
     const { errors } = await run(...args)
     restore()

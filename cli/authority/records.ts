@@ -11,7 +11,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { decodeRecord, type Membership, type Revocation, type SignedRecord, verifyRecord } from '../../proto/records.ts'
 import { FieldReader } from '../shared/config.ts'
-import { readJson, removeFile, statOf, writeAtomic, writeOnce } from '../shared/files.ts'
+import { readJson, removeFile, statOf, unlessMissing, writeAtomic, writeOnce } from '../shared/files.ts'
 import { Members } from '../shared/members.ts'
 import { toJson } from '../shared/output.ts'
 import type { AuthorityHome } from './home.ts'
@@ -62,8 +62,7 @@ function readKept(home: AuthorityHome, file: string): KeptRecord {
 
 /** Returns the record of a kind that was signed but whose answer is unknown here. */
 export function readPending(home: AuthorityHome, kind: AuthorityRecord['kind']): KeptRecord | undefined {
-  const file = pendingFile(home, kind)
-  return statOf(file) === undefined ? undefined : readKept(home, file)
+  return unlessMissing(() => readKept(home, pendingFile(home, kind)))
 }
 
 /** Stores a record before it is submitted. Throws `already_running` if another command has signed one meanwhile. */

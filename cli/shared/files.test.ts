@@ -9,7 +9,7 @@ import { readCertificateFile } from './actor-home.ts'
 import { FieldReader } from './config.ts'
 import { durationMs, ratePerSecond } from './durations.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
-import { createKeyFile, parsePublicKey, readBytes, readJson, writeAtomic, writeKeyFile } from './files.ts'
+import { createKeyFile, parsePublicKey, readBytes, readJson, writeAtomic, writeKeyFile, writeOnce } from './files.ts'
 import { table, toJson } from './output.ts'
 import { outputFile, outputFolder } from './output-paths.ts'
 
@@ -22,6 +22,13 @@ afterEach(() => fs.rmSync(dir, { recursive: true, force: true }))
 const withCode = (code: string) => expect.objectContaining({ code })
 
 describe('files', () => {
+  it('that are written once replace nothing, not even a numbered copy beside them', () => {
+    const file = path.join(dir, 'backup')
+    fs.writeFileSync(`${file}.${process.pid}`, 'older')
+    expect([writeOnce(file, 'first'), writeOnce(file, 'second')]).toEqual([true, false])
+    expect(fs.readdirSync(dir).map(name => fs.readFileSync(path.join(dir, name), 'utf8'))).toEqual(['first', 'older'])
+  })
+
   it('are written whole or not at all, and replaced in one step', () => {
     const file = path.join(dir, 'a.json')
     writeAtomic(file, '1')

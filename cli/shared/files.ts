@@ -31,19 +31,26 @@ export const besideFile = (file: string, path: string): string => (isAbsolute(pa
 /** Returns whether an error of the operating system says that there is no such file. */
 export const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(systemCodeOf(error))
 
-/** Returns a file's or folder's stats, or undefined if it does not exist. Throws any other error. */
-export function statOf(path: string): Stats | undefined {
+/** Returns undefined if the file that `use` needs is missing. Looking first is no help if another process may remove it. */
+export function unlessMissing<T>(use: () => T): T | undefined {
   try {
-    return statSync(path)
+    return use()
   } catch (error) {
-    if (isMissing(error)) return undefined
+    if (isMissing(error) || isMissing((error as Error).cause)) return undefined
     throw toMupibError(error)
   }
 }
 
+/** Returns a file's or folder's stats, or undefined if it does not exist. Throws any other error. */
+export const statOf = (path: string): Stats | undefined => unlessMissing(() => statSync(path))
+
 /** Removes a folder if it exists and is empty. */
 export function removeIfEmpty(folder: string): void {
-  if (statOf(folder)?.isDirectory() && readdirSync(folder).length === 0) rmdirSync(folder)
+  try {
+    if (readdirSync(folder).length === 0) rmdirSync(folder)
+  } catch (error) {
+    if (!isMissing(error) && systemCodeOf(error) !== 'ENOTEMPTY') throw error
+  }
 }
 
 /** Reads a file's bytes. Throws the given code if it is missing, `permission` if it may not be read. */
@@ -96,6 +103,15 @@ export function genesisFileOf(dir: string): string {
 
 /** Writes a file completely or not at all: first beside it, synced, then renamed. */
 export function writeAtomic(file: string, content: string | Uint8Array, mode = 0o644): void {
+  writeBeside(file, content, mode, renameSync)
+}
+
+function writeBeside(
+  file: string,
+  content: string | Uint8Array,
+  mode: number,
+  move: (from: string, to: string) => void,
+): void {
   const beside = `${file}.${process.pid}.${randomBytes(4).toString('hex')}.tmp`
   try {
     const handle = openSync(beside, 'wx', mode)
@@ -106,7 +122,7 @@ export function writeAtomic(file: string, content: string | Uint8Array, mode = 0
     } finally {
       closeSync(handle)
     }
-    renameSync(beside, file)
+    move(beside, file)
     syncPath(dirname(file))
   } catch (error) {
     rmSync(beside, { force: true })
@@ -119,6 +135,7 @@ function moveUnlessTaken(from: string, to: string): void {
   try {
     // unlike a rename, a link replaces nothing
     linkSync(from, to)
+    removeFile(from)
   } catch (error) {
     if (!['EPERM', 'ENOTSUP', 'ENOSYS'].includes(systemCodeOf(error))) throw error
     // Memory sticks have no links. There, a crash at this point leaves an empty file.
@@ -128,18 +145,13 @@ function moveUnlessTaken(from: string, to: string): void {
 }
 
 /** Writes a file like `writeAtomic` unless it exists, even if another process has only just made it. Returns whether it did. */
-export function writeOnce(file: string, content: string, mode?: number): boolean {
-  const draft = `${file}.${process.pid}`
-  writeAtomic(draft, content, mode)
+export function writeOnce(file: string, content: string, mode = 0o644): boolean {
   try {
-    moveUnlessTaken(draft, file)
-    syncPath(dirname(file))
+    writeBeside(file, content, mode, moveUnlessTaken)
     return true
   } catch (error) {
-    if (systemCodeOf(error) === 'EEXIST') return false
-    throw toMupibError(error)
-  } finally {
-    removeFile(draft)
+    if (systemCodeOf((error as Error).cause) === 'EEXIST') return false
+    throw error
   }
 }
 

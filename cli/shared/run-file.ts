@@ -1,7 +1,7 @@
 // run.json: information about a running process. It exists from readiness until the graceful stop.
 import { readFileSync } from 'node:fs'
 import { MupibError } from '../../proto/errors.ts'
-import { isMissing, readJson, removeFile, writeAtomic } from './files.ts'
+import { readJson, removeFile, unlessMissing, writeAtomic } from './files.ts'
 
 export interface RunInfo {
   readonly pid: number
@@ -43,14 +43,7 @@ function birthOf(pid: number): string | undefined {
 type Content = Partial<RunInfo & { readonly birth: string }> | null
 
 /** Returns undefined if there is no file. Its process may write or remove it at any moment, so only the read itself can tell. */
-function contentOf(file: string): Content | undefined {
-  try {
-    return readJson(file, 'bad_config') as Content
-  } catch (error) {
-    if (isMissing((error as Error).cause)) return undefined
-    throw error
-  }
-}
+const contentOf = (file: string): Content | undefined => unlessMissing(() => readJson(file, 'bad_config') as Content)
 
 /** Reads a run.json; returns undefined if there is none or its process is dead. */
 export function readRunFile(file: string): RunInfo | undefined {

@@ -14,7 +14,7 @@ import { isName } from '../../proto/records.ts'
 import { naming } from '../bank/errors.ts'
 import { quoted } from '../shared/advice.ts'
 import { toMupibError } from '../shared/errors.ts'
-import { parseJsonFile, readBytes, readConfig, statOf, writeAtomic } from '../shared/files.ts'
+import { parseJsonFile, readBytes, readConfig, statOf, writeOnce } from '../shared/files.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
 import { isOpenEntry } from './entries.ts'
@@ -96,7 +96,8 @@ export async function createWallet(
   if (!waiting) checkVacant(folder)
   await checkNameFree(network, name, waiting)
   if (!waiting) writeHome({ folder, genesisFile, seed: randomSeed(), certificate: undefined, settings })
-  const key = uncertifiedKey(folder)!
+  const key = uncertifiedKey(folder)
+  if (!key) throw takenError(folder)
   const publicKey = toHex(key)
   const config = readConfig(join(folder, 'config.json'))
   const created = { name, folder, publicKey, bank: config.text('bank'), auditor: config.text('auditor') }
@@ -148,14 +149,14 @@ export async function backUp(
   file: string,
   passphraseFile: string | undefined,
 ): Promise<Record<string, unknown>> {
-  if (statOf(file)) throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another file' })
   const passphrase = passphraseOf(passphraseFile)
   // all bytes that are not UTF-8 become this one character, which would leave little of a random key
   if (passphrase?.includes('\uFFFD'))
     throw new MupibError('bad_input', `${passphraseFile} is not text in UTF-8`, {
       hint: 'for a random passphrase: openssl rand -base64 24',
     })
-  writeAtomic(file, await backupText(wallet, passphrase), 0o600)
+  if (!writeOnce(file, await backupText(wallet, passphrase), 0o600))
+    throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another file' })
   const { tokens, openEntries } = wallet.book
   return { file, tokens: tokens.size, open: openEntries.length, encrypted: passphraseFile !== undefined }
 }

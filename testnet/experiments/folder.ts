@@ -24,8 +24,8 @@ export function createFolder(asked: string | undefined, name: string): string {
   for (let copy = 1; ; copy++) {
     const folder = path.join(defaultParent, copy === 1 ? name : `${name}-${copy}`)
     if (statOf(folder)) continue
-    mkdirSync(folder, { recursive: true })
-    return folder
+    // returns nothing if another run was faster
+    if (mkdirSync(folder, { recursive: true })) return folder
   }
 }
 

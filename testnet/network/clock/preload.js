@@ -44,6 +44,6 @@ TrueDate.prototype.constructor = ShiftedDate
 TrueDate.now = now
 globalThis.Date = ShiftedDate
 
-read()
 // not what keeps a process alive
 fs.watch(file, { persistent: false }, read)
+read()
