@@ -3,16 +3,22 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { runScript } from '../../node/testing/scripts.ts'
 import { lockFolder } from '../network/folder-lock.ts'
 import { openScratch, reapAbandoned } from './scratch.ts'
 
-test('only folders that a run made for itself are reaped, and only when it is gone', async () => {
+function useOwnTmpdir(): string {
   const home = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-scratch-'))
   vi.stubEnv('TMPDIR', home)
   onTestFinished(() => {
     vi.unstubAllEnvs()
     fs.rmSync(home, { recursive: true })
   })
+  return home
+}
+
+test('only folders that a run made for itself are reaped, and only when it is gone', async () => {
+  const home = useOwnTmpdir()
   const scratch = await openScratch('run')
   await reapAbandoned()
   fs.cpSync(scratch.folder, path.join(home, 'mupib-kept'), { recursive: true })
@@ -24,4 +30,10 @@ test('only folders that a run made for itself are reaped, and only when it is go
   await unlock!()
   await reapAbandoned()
   expect(fs.readdirSync(home).sort()).toEqual(['mupib-demo', 'mupib-kept'])
+})
+
+test('runs that begin and end side by side do not disturb each other', async () => {
+  useOwnTmpdir()
+  const ends = await Promise.all([1, 2].map(() => runScript(new URL('./scratch.fixture.ts', import.meta.url))))
+  expect(ends).toMatchObject([{ code: 0 }, { code: 0 }])
 })

@@ -3,8 +3,9 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
+import { unlessMissing } from '../../cli/shared/files.ts'
 import { killUnder } from '../network/control.ts'
-import { lockFolder, wasLocked } from '../network/folder-lock.ts'
+import { lockFolder, type Unlock, wasLocked } from '../network/folder-lock.ts'
 
 const prefix = 'mupib-'
 
@@ -24,15 +25,18 @@ export interface Scratch {
 export async function openScratch(purpose: string): Promise<Scratch> {
   await reapAbandoned()
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), `${prefix}${purpose}-`))
+  // nobody else tries the lock of a folder without a marker
+  const unlock = (await lockFolder(folder))!
   fs.writeFileSync(markerOf(folder), '')
-  const unlock = await lockFolder(folder)
-  // somebody who cleans up was faster, and takes the folder for an abandoned one
-  if (!unlock) return openScratch(purpose)
-  const remove = async (): Promise<void> => {
-    fs.rmSync(folder, { recursive: true, force: true })
-    await unlock()
-  }
-  return { folder, remove }
+  return { folder, remove: () => removeLocked(folder, unlock) }
+}
+
+/** Moves the folder aside first: other runs may be trying its lock, which creates files in it. */
+async function removeLocked(folder: string, unlock: Unlock): Promise<void> {
+  const aside = `${folder}.${process.pid}`
+  unlessMissing(() => fs.renameSync(folder, aside))
+  fs.rmSync(aside, { recursive: true, force: true })
+  await unlock()
 }
 
 /** Runs work in a folder that is removed afterwards. */
@@ -49,12 +53,13 @@ export async function inScratch<T>(purpose: string, work: (folder: string) => Pr
 export async function reapAbandoned(): Promise<void> {
   const folders = fs.readdirSync(os.tmpdir()).filter(name => name.startsWith(prefix))
   for (const folder of folders.map(name => path.join(os.tmpdir(), name))) {
-    const unlock = fs.existsSync(markerOf(folder)) && wasLocked(folder) ? await lockFolder(folder) : undefined
+    if (!fs.existsSync(markerOf(folder)) || !wasLocked(folder)) continue
+    // may fail if somebody else removes the folder meanwhile
+    const unlock = await lockFolder(folder).catch(() => undefined)
     if (!unlock) continue
     await killUnder(folder)
     unmountUnder(folder)
-    fs.rmSync(folder, { recursive: true, force: true })
-    await unlock()
+    await removeLocked(folder, unlock)
   }
 }
 
