@@ -283,12 +283,12 @@ function keyLeftIn(folder: string, isIssued: (key: Uint8Array) => boolean): Uint
   return key && isIssued(key) ? key : undefined
 }
 
-/** Throws `name_taken` if only services of other roles have this name. */
-function checkServiceName(home: AuthorityHome, role: Role, name: string): void {
+/** Returns the roles of the services that have this name. */
+function rolesNamed(home: AuthorityHome, name: string): string[] {
   // revoking frees a name that was issued by mistake, but a vendor keeps its own for the next key
   const holdsName = ({ role, facts }: Certificate): boolean =>
     role === 'vendor' || !revokedCertificates(home).includes(facts.fingerprint)
-  const roles = [
+  return [
     ...home.genesis.validators.filter(validator => validator.name === name).map(() => 'validator'),
     ...knownMembers(home)
       .filter(member => member.name === name)
@@ -297,8 +297,13 @@ function checkServiceName(home: AuthorityHome, role: Role, name: string): void {
       issuedTo(home, each, name).some(({ certificate }) => holdsName(certificate)),
     ),
   ]
-  if (roles.length > 0 && !roles.includes(role))
-    throw new MupibError('name_taken', `${name} is a ${roles[0]} of this network`, {
+}
+
+/** Throws `name_taken` if a service of another role has this name. */
+function checkServiceName(home: AuthorityHome, role: Role, name: string): void {
+  const other = rolesNamed(home, name).find(each => each !== role)
+  if (other)
+    throw new MupibError('name_taken', `${name} is a ${other} of this network`, {
       hint: 'services are found by their names: choose another',
     })
 }
@@ -318,7 +323,11 @@ export async function issue(
       hint: `at most ${limits.nameBytes} lower-case letters, digits, dots and dashes`,
     })
   // users serve nobody, so they may have any name
-  if (role !== 'user') checkServiceName(home, role, name)
+  const isNewService = role !== 'user' && !rolesNamed(home, name).includes(role)
+  const checkName = (): void => {
+    if (isNewService) checkServiceName(home, role, name)
+  }
+  checkName()
   const keyFile = join(out, 'key.json')
   const certificateFile = join(out, 'certificate.pem')
   const isIssued = (key: Uint8Array): boolean => issuedFor(home, role, name, key).length > 0
@@ -346,7 +355,7 @@ export async function issue(
   makeFolder(out)
   if (!given) createKeyFile(keyFile, seed)
   try {
-    keepIssued(home, certificate)
+    keepIssued(home, certificate, checkName)
   } finally {
     // or a repeat would find the folder taken
     if (!given && !isIssued(key)) removeFile(keyFile)

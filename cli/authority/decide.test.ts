@@ -255,7 +255,7 @@ it('a renewal that is issued while revoke runs does not outlive it', async () =>
   expect(renewed === undefined || membersOn(net).isDead(renewed.fingerprint)).toBe(true)
 })
 
-it('of two commands at once, only one gives a key to somebody, or somebody a key', async () => {
+it('of two commands at once, only one gives a key to somebody, somebody a key, or a service a name', async () => {
   const { issued } = await start()
   const outcomes = async (...commands: Promise<unknown>[]) =>
     (
@@ -272,6 +272,8 @@ it('of two commands at once, only one gives a key to somebody, or somebody a key
   expect(await outcomes(issued('alice', 'user', first), issued('bob', 'user', first))).toEqual(['conflict', 'issued'])
   const both = [second, third].map(key => issued('carol', 'user', key))
   expect(await outcomes(...both)).toEqual(['already_running', 'issued'])
+  const shops = (['bank', 'vendor'] as const).map(role => issued('shop', role, userKey(`${role} shop`).publicKey))
+  expect(await outcomes(...shops)).toEqual(['issued', 'name_taken'])
   const { file } = await issued('carol', 'user', userKey('4').publicKey)
   expect(readCertificateFile(file).replacedKeys).toHaveLength(1)
 })

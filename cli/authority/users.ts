@@ -10,7 +10,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Role } from '../../proto/records.ts'
 import { readCertificateFile } from '../shared/actor-home.ts'
-import { removeFile, statOf, writeAtomic, writeOnce } from '../shared/files.ts'
+import { removeFile, statOf, unlessMissing, writeAtomic, writeOnce } from '../shared/files.ts'
 import type { AuthorityHome } from './home.ts'
 import { admittedFor } from './members.ts'
 
@@ -31,7 +31,8 @@ export function issuedTo(home: Pick<AuthorityHome, 'folder'>, role: Role, name: 
   if (statOf(folder) === undefined) return []
   return readdirSync(folder)
     .filter(file => file.endsWith('.pem'))
-    .map(file => ({ file: join(folder, file), certificate: readCertificateFile(join(folder, file)) }))
+    .map(file => join(folder, file))
+    .flatMap(file => unlessMissing(() => ({ file, certificate: readCertificateFile(file) })) ?? [])
 }
 
 /** Returns a person's certificates for other keys than this one. Throws `conflict` if one of them has replaced it. */
@@ -118,15 +119,21 @@ function register(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate)
 /**
  * Stores a certificate, and whose key it is for, before it is handed out. Another command may have passed the same checks
  * at the same time: throws `conflict` if it has taken the key, and `already_running` if it has given the person another.
+ * `checkAgain` looks for more of this kind, and throws.
  */
-export function keepIssued(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate): void {
+export function keepIssued(home: Pick<AuthorityHome, 'folder'>, certificate: Certificate, checkAgain = () => {}): void {
   const { role, name } = certificate
   const file = register(home, certificate)
   // each command looks after it has written, so at least one of two sees the other
   const linked = certifiedKeys(certificate)
-  if (!personRoles.includes(role) || keysOf(issuedTo(home, role, name)).every(key => linked.includes(key))) return
-  removeFile(file)
-  throw new MupibError('already_running', `another command has just given ${name} a key`, {
-    hint: 'if this one is still wanted, repeat it with another folder',
-  })
+  try {
+    checkAgain()
+    if (!personRoles.includes(role) || keysOf(issuedTo(home, role, name)).every(key => linked.includes(key))) return
+    throw new MupibError('already_running', `another command has just given ${name} a key`, {
+      hint: 'if this one is still wanted, repeat it with another folder',
+    })
+  } catch (error) {
+    removeFile(file)
+    throw error
+  }
 }
