@@ -38,6 +38,13 @@ async function makeStore(location: string, blocks: number): Promise<void> {
 }
 
 describe('opening', () => {
+  test('a store that another process has just created is not called damaged', () =>
+    withTempFolder(async folder => {
+      await makeStore(folder, 1)
+      const stale = vi.spyOn(files, 'storeFolderState').mockResolvedValue('empty')
+      await expect(open(folder).finally(() => stale.mockRestore())).rejects.toEqual(withCode('store_locked'))
+    }))
+
   test('a store goes on where it was closed', () =>
     withTempFolder(async folder => {
       const location = join(folder, 'deep', 'store')

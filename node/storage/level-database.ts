@@ -194,9 +194,13 @@ async function openStore(location: string, options: OpenOptions, onClose: () => 
     if (logged) await values.open(new Reader(logged).u64(), bytesVerified)
     return store
   } catch (error) {
-    return abandon(toStoreError(error, location, 'store_corrupt'), values, level)
+    const typed = toStoreError(error, location, 'store_corrupt')
+    // Another process has created the store meanwhile.
+    return abandon(existsAlready(typed) ? storeLocked(location) : typed, values, level)
   }
 }
+
+const existsAlready = ({ message }: Error): boolean => message.includes('exists (error_if_exists')
 
 /** Names the numbered files of a store. Every opening and every compaction changes them. */
 const dataFiles = async (location: string): Promise<string> =>
@@ -227,7 +231,7 @@ async function assertUnlocked(location: string): Promise<void> {
   } catch (error) {
     const typed = toStoreError(error, location, 'store_write_failed')
     if (typed.code !== 'store_write_failed') throw typed
-    if (!/exists \(error_if_exists/.test(typed.message)) throw typed
+    if (!existsAlready(typed)) throw typed
   } finally {
     await probe.close()
   }
