@@ -1,6 +1,6 @@
 // A wallet's orders of tokens: stored before they are sent, and repeated until their bank has filled or refused them.
 
-import { Turn, TurnOfEach } from '../../node/turn.ts'
+import { Turn } from '../../node/turn.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { FieldReader } from '../shared/config.ts'
@@ -51,9 +51,6 @@ export class Orders {
   /** Withdrawals are stored one after the other, so that each is compared with all before it. */
   readonly #receiving = new Turn()
   readonly #finding = new Turn()
-  /** Both by bank; the second holds the last timeout. */
-  readonly #repeating = new TurnOfEach<string>()
-  readonly #silences = new Map<string, unknown>()
 
   constructor({ home, book, parties, news }: WalletContext) {
     this.#home = home
@@ -103,22 +100,6 @@ export class Orders {
       if (isUnsent || isRefused || fields.refunded === true) await book.drop(entry)
       throw error
     }
-  }
-
-  /**
-   * Repeats an open order after the earlier ones at its bank: together on a slow link, all would time out. Throws like `take`,
-   * and at once if the bank has not answered one of those.
-   */
-  repeat(entry: Withdrawal): Promise<Withdrawal> {
-    const bank = this.#book.bankOf(entry)
-    const before = this.#silences.get(bank)
-    return this.#repeating.run(bank, async () => {
-      if (this.#silences.get(bank) !== before) throw this.#silences.get(bank)
-      return this.take(entry).catch(error => {
-        if (toMupibError(error).code === 'timeout') this.#silences.set(bank, error)
-        throw error
-      })
-    })
   }
 
   /**

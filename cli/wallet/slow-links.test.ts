@@ -1,10 +1,12 @@
 // A wallet that has much to catch up on asks for it in parts that a slow link can carry in time.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { until } from '../../node/testing/waiting.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { revoke } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Counterparties } from './counterparties.ts'
+import { beginReturns } from './returns.ts'
 
 let world: PartyWorld
 beforeEach(async () => {
@@ -31,6 +33,21 @@ it('repeats open orders one at a time, and waits only once for a bank that is si
   })
   await wallet.recover()
   expect([tokensBefore, wallet.balance().tokens]).toEqual([[0, 1, 2], 3])
+})
+
+it('repeats the parts of a return one at a time, the smallest first, and beside its orders', async () => {
+  const wallet = await world.wallet('alice', 4)
+  await wallet.withdraw(3)
+  const calls = vi.spyOn(Counterparties.prototype, 'bank').mockRejectedValue(new MupibError('timeout', 'silent'))
+  await expect(wallet.withdraw(1)).rejects.toThrow('silent')
+  await beginReturns(wallet, 2)
+  const [small] = await beginReturns(wallet, 1)
+  calls.mockClear()
+  await wallet.recover()
+  expect(calls.mock.calls.map(([, , path]) => path).sort()).toEqual(['/returns', '/withdrawals'])
+  expect(JSON.stringify(calls.mock.calls)).toContain(toHex(small!.payment.signature))
+  calls.mockRestore()
+  expect((await wallet.recover()).outcomes.slice(1)).toMatchObject([2, 1].map(refunded => ({ entry: { refunded } })))
 })
 
 it('gets revocations in small pages', async () => {

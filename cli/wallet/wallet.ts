@@ -17,6 +17,7 @@ import { Counterparties } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
 import { Orders } from './orders.ts'
 import { Payments, type Purchase } from './payments.ts'
+import { Repeats } from './repeats.ts'
 import { checkRestored, refuseOldCopy } from './restored.ts'
 import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
 import type { OwnToken } from './rules.ts'
@@ -66,6 +67,7 @@ export class Wallet {
   readonly #context: WalletContext
   readonly #orders: Orders
   readonly #payments: Payments
+  readonly #repeats = new Repeats()
   readonly #ending = new AbortController()
   #isCurrent: Promise<void> | undefined
   /** Entries in progress, by number; nothing else works on them meanwhile. */
@@ -176,14 +178,14 @@ export class Wallet {
     await this.#context.news.refresh()
     const canAsk = mayBeOld && !this.home.members.hasEnded('bank', this.home.own.bank)
     const unasked = canAsk ? await this.#orders.find().then(() => undefined, toMupibError) : undefined
-    const outcomes = await Promise.all(this.book.openEntries.map(entry => this.#recoverEntry(entry)))
+    const outcomes = await this.#recoverAll(this.book.openEntries)
     // the bank was not asked about tokens that have arrived or become free just now
     if (outcomes.length > 0) this.#isCurrent = undefined
     // returns that came of them
     const began = this.book.openEntries.filter(
       ({ kind, number }) => kind === 'return' && !outcomes.some(({ entry }) => entry.number === number),
     )
-    outcomes.push(...(await Promise.all(began.map(entry => this.#recoverEntry(entry)))))
+    outcomes.push(...(await this.#recoverAll(began)))
     const old = mayBeOld ? await this.#checkStore().then(() => undefined, toMupibError) : undefined
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
     // only from a store that is known to be current, or some might be spent already
@@ -197,15 +199,28 @@ export class Wallet {
     return this.#giveBack(late)
   }
 
+  /** Begins small returns first: one that is too large for the link would keep them from their turn. */
+  #recoverAll(entries: readonly Entry[]): Promise<Outcome[]> {
+    const sizeOf = (entry: Entry): number => (entry.kind === 'return' ? entry.payment.tokens.length : 0)
+    const bySize = entries.toSorted((a, b) => sizeOf(a) - sizeOf(b))
+    const begun = new Map(bySize.map(entry => [entry, this.#recoverEntry(entry)]))
+    return Promise.all(entries.map(entry => begun.get(entry)!))
+  }
+
   #recoverEntry(entry: Entry): Promise<Outcome> {
     switch (entry.kind) {
       case 'withdrawal':
-        return this.#once(entry, () => this.#orders.repeat(entry))
+        return this.#repeat(entry, () => this.#orders.take(entry))
       case 'payment':
         return this.#recoverPayment(entry)
       case 'return':
-        return this.#once(entry, () => finishReturn(this.#context, entry))
+        return this.#repeat(entry, () => finishReturn(this.#context, entry))
     }
+  }
+
+  /** Each kind has its own queue: an order that always times out must not hold up the return of tokens that expire. */
+  #repeat<T extends Entry>(entry: T, send: () => Promise<T>): Promise<Outcome<T>> {
+    return this.#once(entry, () => this.#repeats.run(`${entry.kind} ${this.book.bankOf(entry)}`, send))
   }
 
   /**
