@@ -260,17 +260,19 @@ export class MoneyStore {
     ]
   }
 
-  /** Returns orders that a bank has confirmed, by time: at most `limit`, which is 1 or more. */
+  /** Returns orders that a bank has confirmed, by time: at most `limit`, which is 1 or more. Throws the signal's reason. */
   async confirmedIn(
     bank: string,
     { from, before = Number.MAX_SAFE_INTEGER }: TimeSpan,
     which: { readonly limit: number; readonly reverse?: boolean; readonly skipsTransfers?: boolean },
+    signal?: AbortSignal,
   ): Promise<Confirmed[]> {
     const keyAt = (time: number): Uint8Array => actorKey(actorPrefixes.confirmed, ended(bank), time)
     const gte = keyAt(from)
     const found: Confirmed[] = []
     const range = { gte, lt: keyAt(before), reverse: which.reverse ?? false }
     for await (const [key, row] of this.#database.iterate(range)) {
+      signal?.throwIfAborted()
       const isTransfer = row.length === 0
       if (isTransfer && which.skipsTransfers) continue
       const id = toHex(key.subarray(gte.length, gte.length + 32))

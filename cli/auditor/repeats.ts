@@ -158,7 +158,7 @@ export class Repeats {
     if (!span?.before || span.redemptionsFrom === span.before || this.#orders.countAt(bank).redemptions >= page) return
     const left = { ...span, from: Math.max(span.from, span.redemptionsFrom ?? 0) }
     const begun = performance.now()
-    const orders = await money.confirmedIn(bank, left, { limit: page + 1, skipsTransfers: true })
+    const orders = await money.confirmedIn(bank, left, { limit: page + 1, skipsTransfers: true }, this.#caller.signal)
     this.#addRest(bank, begun)
     const noted = money.putUnrepeated(bank, { ...span, redemptionsFrom: orders[page]?.time ?? span.before })
     await this.#orders.reopen(bank, orders.slice(0, page), [noted])
