@@ -227,6 +227,19 @@ describe('a channel', () => {
     expect(balances(party)).toEqual([91n, 9n])
   })
 
+  it('keeps no request of a caller who hangs up after a refusal, while the bank is behind the ledger', async () => {
+    const party = await agree()
+    await bank.openChannel(party)
+    const refused = { verdict: { refusal: 'already_settled' }, height: 2 ** 40 }
+    const submit = vi.spyOn(bank.channels, 'submit').mockResolvedValueOnce(refused as never)
+    onTestFinished(() => submit.mockRestore())
+    const hangUp = new AbortController()
+    setImmediate(() => hangUp.abort(new Error('hung up')))
+    await expect(bank.channels.close(party.channel, party.byVendor(1), '', [], hangUp.signal)).rejects.toThrow(
+      'hung up',
+    )
+  })
+
   it('takes a claim again that the ledger refused as too early (C14)', async () => {
     // the window ends when the test says so
     vi.useFakeTimers({ toFake: ['Date'] })

@@ -18,6 +18,7 @@ import { type ChannelState, type ChannelStatus, channelStates, type Refusal } fr
 import type { RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import type { ActorHome } from '../../shared/actor-home.ts'
 import { decidedRecords } from '../../shared/decided-records.ts'
+import { unlessAborted } from '../../shared/interrupt.ts'
 import type { LedgerShares } from '../../shared/ledger-shares.ts'
 import type { PartyLog } from '../../shared/party-log.ts'
 import { ChannelNews, type ChannelNewsPage, type NewsRequest } from './news.ts'
@@ -203,7 +204,8 @@ export class ChannelBook {
     const { answer, verdict, height } = await this.#claims.answer({ caller, channel, claim }, submit, hungUp)
     if (verdict.refusal === undefined) return answer
     // whoever asks about the channel afterwards learns the reason
-    await this.#followedTo(height)
+    const followed = this.#followedTo(height)
+    await (hungUp ? unlessAborted(hungUp, followed) : followed)
     throw refusedError(channel, verdict.refusal)
   }
 
