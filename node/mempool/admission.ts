@@ -76,6 +76,8 @@ export class Admission {
   readonly #timers = new Set<NodeJS.Timeout>()
   /** Withheld records that are work as soon as this node leads. */
   readonly #proposable = new Set<SignedRecord>()
+  /** Records that were found to be due a refusal. If the reason passes, an empty block shows it. */
+  readonly #owed = new WeakSet<Held>()
   readonly #check = createSignatureCheck()
   #reconsidered = { since: 0, digests: new Set<Digest>() }
   #emptyBlockAt = Number.NEGATIVE_INFINITY
@@ -379,7 +381,7 @@ export class Admission {
     const held = [...mempool.ofSequence(sequence)].sort((a, b) => a.signed.record.number - b.signed.record.number)
     for (const { signed } of held) if (following.has(signed.record.previous)) following.add(signed.digest)
     const isOwed = ({ signed }: Held): boolean => following.has(signed.digest) || isDead(signed)
-    this.#tellCutOff(sequence, sample, isOwed)
+    this.#tellCutOff(sequence, sample, each => isOwed(each) || this.#owed.has(each))
     this.#tellOwed(held.filter(isOwed).map(({ signed }) => signed.digest))
   }
 
@@ -388,6 +390,7 @@ export class Admission {
     const { executor, mempool, push } = this.#ports
     const head = executor.final.sequenceOf(sample)?.head
     const cut = head ? mempool.noLongerReady(sequence, head, isOwed) : []
+    for (const digest of cut) this.#owed.delete(mempool.get(digest)!)
     if (cut.length > 0) push({ type: 'dropped', records: cut })
   }
 
@@ -400,7 +403,10 @@ export class Admission {
 
   /** Records that are due a refusal are work. */
   #tellOwed(owed: readonly Digest[]): void {
-    const records = owed.filter(digest => this.#ports.mempool.markReady(digest))
+    const { mempool } = this.#ports
+    // one that was withheld may be gone by now
+    for (const held of owed.flatMap(digest => mempool.get(digest) ?? [])) this.#owed.add(held)
+    const records = owed.filter(digest => mempool.markReady(digest))
     if (records.length > 0) this.#ports.push({ type: 'work', records })
   }
 

@@ -180,6 +180,34 @@ describe('a replica that is behind', () => {
     }
   }
 
+  it('survives the release of a record that is due a refusal and was forgotten while withheld', async () => {
+    const { ahead, own, follow } = await behind()
+    const { digest, bytes } = ahead.publication(1, { number: 5, previous: digestOfName('missing') })
+    const { admission, mempool, executor } = await follow(own)
+    admission.take(bytes)
+    const isRefused = vi.spyOn(executor.final, 'isRefused').mockReturnValue(true)
+    vi.spyOn(mempool, 'release').mockImplementation(() => mempool.remove([digest]))
+    admission.withhold(digest)
+    await until(() => isRefused.mock.calls.length > 0)
+    expect(mempool.isReady(digest)).toBe(false)
+  })
+
+  it('keeps as work what follows an earlier refusal', async () => {
+    const { ahead, own, extend, follow, tell } = await behind()
+    const wrong = (name: string) => ahead.publication(1, { number: 1, previous: digestOfName(name) })
+    const [first, follower, second] = [wrong('a'), ahead.publication(1), wrong('b')]
+    const replica = await follow(own)
+    replica.admission.take(follower.bytes)
+    for (const refused of [first, second]) {
+      replica.admission.take(refused.bytes)
+      const block = await extend(refused)
+      await ahead.finalize()
+      await tell(replica, 'finalize', block)
+      await until(() => !replica.mempool.get(refused.digest))
+      expect(replica.mempool.isReady(follower.digest)).toBe(true)
+    }
+  })
+
   it('does not say that a record will never be decided while it writes the decision', async () => {
     const { ahead, own, byAuthority, extend, follow, tell } = await behind(20_000)
     const signed = ahead.publication(300)
