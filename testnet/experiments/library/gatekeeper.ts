@@ -25,4 +25,8 @@ const staller: Wrap = machine =>
     effects => effects.filter(effect => !finalizes(effect)),
   )
 
-export default ({ withholds }: { readonly withholds: string }): Wrap => (withholds === 'finality' ? staller : censor)
+export default ({ withholds }: { readonly withholds: string }): Wrap => {
+  if (withholds === 'finality') return staller
+  if (withholds === 'records') return censor
+  throw new Error(`withholds is "finality" or "records", not "${withholds}"`)
+}
