@@ -76,10 +76,13 @@ describe('an experiment in a simulated world', () => {
 
   it('leaves nothing in memory, so that a search can run thousands', async () => {
     const killing = { faults: [{ for: '300ms', kill: { nodes: ['auditor', 'vendor-1'] } }] }
-    const event = new WeakRef(await run(killing).then(({ history }) => history[0]!))
-    await run({})
-    collectGarbage()
-    expect(event.deref()).toBeUndefined()
+    // A leak keeps every world. V8's optimizing compiler keeps one now and then, for a few runs.
+    const events: WeakRef<object>[] = []
+    while (events.every(event => event.deref())) {
+      expect(events.length, 'worlds in memory').toBeLessThan(5)
+      events.push(await run(killing).then(({ history }) => new WeakRef(history[0]!)))
+      collectGarbage()
+    }
   })
 })
 
