@@ -15,7 +15,7 @@ import { BankStore } from '../bank/store.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { reconcileBooks } from '../testing/audit.ts'
 import { rekey } from '../testing/auditor.ts'
-import { endMember, identify, openAccount } from '../testing/bank.ts'
+import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
 import { keepCopy, payWith, restoreCopy, userKey } from '../testing/homes.ts'
 import { loseReplies } from '../testing/lost-replies.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
@@ -59,6 +59,13 @@ async function openAccounts(): Promise<void> {
 const buy = async (wallet: Wallet, ...prices: bigint[]): Promise<void> => {
   for (const price of prices)
     expect((await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price })).entry.state).toBe('delivered')
+}
+
+/** Another one than the bank runs with. */
+async function revokeKeyOfBank(): Promise<void> {
+  const { certificate } = await identify(world.net, 'bank', 'bank', keyOf('stolen key'))
+  admit(world.net, certificate, 1n)
+  revoke(world.net, certificate.facts.fingerprint)
 }
 
 /** Makes a copy of the bank's store, and then has the kiosk paid 8 for 10 tokens. */
@@ -190,6 +197,37 @@ it('a till brings old transfers again if the bank goes back to a copy from just 
   await world.restartBank(restoreCopy)
   await brought()
   expect(earned()).toBe(8n)
+})
+
+it('a till brings its transfers again once a key is revoked under which a thief may have confirmed them', async () => {
+  const { auditor, kiosk } = await paidAfterCopy()
+  await Promise.all([auditor.outbox.close(), kiosk.stop()])
+  await world.restartBank(restoreCopy, true)
+  const thief = vi
+    .spyOn(world.bank, 'transfer')
+    .mockResolvedValue({ results: [], balance: 0n, startedAt: world.bank.startedAt })
+  const { till } = await world.till('kiosk')
+  await until(() => till.store.lossOf('bank') === world.bank.startedAt)
+  thief.mockRestore()
+  await revokeKeyOfBank()
+  await until(() => till.store.broughtTo('bank')?.revoked === 1)
+  expect(world.bank.account(toHex(till.home.key.publicKey)).balance).toBe(8n)
+})
+
+it('a till waits for its auditor to have money again after a theft at the bank', async () => {
+  const auditor = await world.auditor(20, 0)
+  const { till } = await world.till('kiosk')
+  const wallet = await world.wallet('alice', 10)
+  await openAccount(world.bank, world.net, 'vendor', 'kiosk')
+  await wallet.withdraw(10)
+  await buy(wallet, 10n)
+  await auditor.outbox.close()
+  const transfer = vi.spyOn(world.bank, 'transfer')
+  await revokeKeyOfBank()
+  await until(() => transfer.mock.settledResults.some(({ type }) => type === 'fulfilled'))
+  await openAccount(world.bank, world.net, 'auditor', 'auditor', 100, keyOf('auditor'))
+  await until(() => till.store.broughtTo('bank')?.revoked === 1)
+  expect(world.bank.account(toHex(till.home.key.publicKey)).balance).toBe(8n)
 })
 
 it('a till brings a recovered bank also a transfer that had waited for hours', async () => {
