@@ -10,7 +10,7 @@
 //    again.
 //    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank. They
 //    never become free, not even after the checks of U6.
-// U5 Tokens on their way back to the bank never become free again. The ledger's verdict ends them. If the bank refuses
+// U5 Tokens on their way back to the bank never become free again. The bank's answer ends them. If the bank refuses
 //    a return because some were used, the others go back in a new one. Only those that the auditor has in a payment
 //    become unchecked instead. The store then counts as an old copy, unless only a former bank says so.
 // U6 A restored wallet, or one whose store is an old copy, pays with no token until auditor and bank have both said
