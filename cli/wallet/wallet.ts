@@ -339,8 +339,9 @@ export class Wallet {
    */
   async reachBank(): Promise<void> {
     checkUnexpired(this.home)
-    await this.account().catch(async error => {
-      await this.#context.news.refresh()
+    // or the thief of a key that is revoked by now could answer, and confirm a return
+    await this.#context.news.refresh()
+    await this.account().catch(error => {
       // what needs no answer of a removed bank goes on
       if (this.home.members.hasEnded('bank', this.home.own.bank)) return
       const { code, message, hint, fields } = toMupibError(error)
