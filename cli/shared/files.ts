@@ -29,7 +29,7 @@ import { systemCodeOf, toMupibError } from './errors.ts'
 export const besideFile = (file: string, path: string): string => (isAbsolute(path) ? path : join(dirname(file), path))
 
 /** Returns whether an error of the operating system says that there is no such file. */
-export const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(systemCodeOf(error))
+const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(systemCodeOf(error))
 
 /** Returns undefined if the file that `use` needs is missing. Looking first is no help if another process may remove it. */
 export function unlessMissing<T>(use: () => T): T | undefined {
