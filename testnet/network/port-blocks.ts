@@ -1,7 +1,8 @@
 // Ports that stay a network's while one of its processes is down (docs/decisions/local-processes.md).
 import { randomInt } from 'node:crypto'
-import * as net from 'node:net'
+import type * as net from 'node:net'
 import { MupibError } from '../../proto/errors.ts'
+import { holdPort } from './hold-port.ts'
 
 /**
  * Above the ports that browsers refuse. Below CometBFT's, and those that Linux, macOS and Windows hand out by
@@ -16,15 +17,11 @@ const blocks = (end - lowest) / blockSize
 const held = new Map<number, { readonly owner: string; readonly lock: net.Server; readonly unused: number[] }>()
 
 /** Resolves with nothing if the port is taken. */
-function occupy(port: number): Promise<net.Server | undefined> {
-  return new Promise((resolve, reject) => {
-    const server = net.createServer(socket => socket.destroy()).unref()
-    server.on('error', (error: NodeJS.ErrnoException) =>
-      error.code === 'EADDRINUSE' ? resolve(undefined) : reject(error),
-    )
-    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => resolve(server))
+const occupy = (port: number): Promise<net.Server | undefined> =>
+  holdPort(port).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'EADDRINUSE') return undefined
+    throw error
   })
-}
 
 /** Takes a block unless any of its ports is in use: a detached network has nobody to hold its lock. */
 async function takeBlock(owner: string, first: number): Promise<number[] | undefined> {

@@ -1,10 +1,10 @@
 // Ports of a local network: reserved, or from a given base port on, and checked before anything starts.
-import * as net from 'node:net'
 import * as path from 'node:path'
 import { readJson, statOf } from '../../cli/shared/files.ts'
 import type { RunInfo } from '../../cli/shared/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Actor, editConfig, type NetworkFiles, peersFileBehindRelay, portsFileOf, writeJson } from './folders.ts'
+import { holdPort } from './hold-port.ts'
 import { releasePorts, reserveAgain, reservePorts } from './port-blocks.ts'
 import type { LinkPorts } from './relay/relay.ts'
 
@@ -54,14 +54,6 @@ function linkPorts({ validators }: NetworkFiles, take: () => number): LinkPorts 
   return Object.fromEntries(validators.map(({ name }) => [name, Object.fromEntries(portsOf(name))]))
 }
 
-function tryPort(port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const server = net.createServer()
-    server.once('error', reject)
-    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => server.close(() => resolve()))
-  })
-}
-
 /** Throws `port_taken` naming the first port of the range that something else listens on, `permission` if it may not be used. */
 async function checkPorts(ports: NetworkPorts): Promise<void> {
   for (const [name, own] of ports) {
@@ -69,7 +61,8 @@ async function checkPorts(ports: NetworkPorts): Promise<void> {
       if (port > 65_535)
         throw new MupibError('usage', `${name} would get port ${port}`, { hint: 'choose a lower --base-port' })
       try {
-        await tryPort(port)
+        const server = await holdPort(port)
+        server.close()
       } catch (error) {
         const code = error instanceof Error && 'code' in error ? error.code : undefined
         if (code === 'EACCES')
