@@ -17,10 +17,14 @@ export function removeAbandoned(path: string, reusedId?: number): void {
   for (const name of readdirSync(folder).filter(each => each.startsWith(basename(path)))) {
     const id = Number(/^([1-9]\d*)(\.[0-9a-f]{16})?$/.exec(name.slice(basename(path).length))?.[1])
     if (!id || (id !== reusedId && isAlive(id))) continue
-    const aside = uniqueName(path, id)
-    unlessMissing(() => renameSync(join(folder, name), aside))
-    rmSync(aside, { recursive: true, force: true })
+    moveAndRemove(join(folder, name), uniqueName(path, id))
   }
+}
+
+/** Removes a folder, if it exists, under another name: other processes may still write to the old one. */
+export function moveAndRemove(folder: string, aside: string): void {
+  unlessMissing(() => renameSync(folder, aside))
+  rmSync(aside, { recursive: true, force: true })
 }
 
 const uniqueName = (path: string, id: number): string => `${path}${id}.${randomBytes(8).toString('hex')}`

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { unlessMissing } from '../../cli/shared/files.ts'
+import { moveAndRemove } from '../../cli/shared/own-folders.ts'
 import { killUnder } from '../network/control.ts'
 import { lockFolder, type Unlock, wasLocked } from '../network/folder-lock.ts'
 
@@ -33,9 +33,7 @@ export async function openScratch(purpose: string): Promise<Scratch> {
 
 /** Moves the folder aside first: other runs may be trying its lock, which creates files in it. */
 async function removeLocked(folder: string, unlock: Unlock): Promise<void> {
-  const aside = `${folder}.${process.pid}`
-  unlessMissing(() => fs.renameSync(folder, aside))
-  fs.rmSync(aside, { recursive: true, force: true })
+  moveAndRemove(folder, `${folder}.${process.pid}`)
   await unlock()
 }
 
