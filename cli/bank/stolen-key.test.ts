@@ -1,23 +1,16 @@
-// A bank whose key was stolen goes on with a new one, whatever the thief has prepared before the revocation.
-import * as fs from 'node:fs'
-import * as path from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { seedOfName } from '../../node/testing/client.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
-import { certificateToPem } from '../../proto/certificates.ts'
-import { signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { createAmount } from '../../proto/money.ts'
 import { type Publication, signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { groupDigest, signToken, TokenHasher } from '../../proto/token.ts'
 import { identityOf } from '../shared/actor-home.ts'
-import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
 import { AuditorWorld } from '../testing/auditor.ts'
-import { admit, identify, openAccount, revoke } from '../testing/bank.ts'
+import { openAccount } from '../testing/bank.ts'
 import { returnWith } from '../testing/homes.ts'
 
 let world: AuditorWorld
@@ -30,19 +23,6 @@ afterEach(async () => {
 })
 
 const balance = (key: Uint8Array): bigint => world.bank.account(toHex(key)).balance
-
-/** Revocation, new key and `bank serve --recover`, as in docs/operators.md. */
-async function replaceKey(): Promise<void> {
-  const { dir, fingerprint } = world.bank.home
-  const seed = seedOfName('next key')
-  const { certificate } = await identify(world.net, 'bank', 'bank', signingKeyFromSeed(seed))
-  await world.restartBank(() => {
-    revoke(world.net, fingerprint)
-    admit(world.net, certificate, 1n)
-    writeKeyFile(path.join(dir, 'key.json'), seed)
-    fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
-  }, true)
-}
 
 function thiefPublishes(parts: Partial<Publication> = {}): void {
   const { ledger } = world.net
@@ -79,7 +59,7 @@ async function returnUnderThiefsTwin(count: number): Promise<Uint8Array> {
 it('refunds an order once, although a thief has published its tokens and had them returned', async () => {
   await world.user(100)
   const accomplice = await returnUnderThiefsTwin(50)
-  await replaceKey()
+  await world.replaceBankKey()
   expect(balance(accomplice)).toBe(50n)
 })
 
@@ -90,7 +70,7 @@ it('recovers after a thief has filled the books with a deposit, and takes that b
   await expect(fill(limits.amount)).rejects.toMatchObject({ code: 'too_large' })
   await fill(limits.amount / 2n)
   thiefPublishes({ hashes: new Uint8Array(64) })
-  await replaceKey()
+  await world.replaceBankKey()
   const account = toHex(key.publicKey)
   const deposit = () => world.bank.deposit(account, createAmount(5n), 'honest')
   await expect(deposit()).rejects.toMatchObject({ code: 'too_large' })
@@ -120,7 +100,7 @@ it('an auditor repeats the orders that a thief has confirmed', async () => {
   const now = Date.now.bind(Date)
   vi.spyOn(Date, 'now').mockImplementation(() => now() + 600_000)
   await world.user(1)
-  await replaceKey()
+  await world.replaceBankKey()
   await eventually(() => expect(auditor.home.members.named('bank', 'bank').certificates).toHaveLength(2), 5_000)
   expect(await auditor.flush()).toMatchObject({ undone: 0 })
   expect([balance(world.vendor.key.publicKey), balance(keyOf('auditor').publicKey)]).toEqual([40n, 1_000n])

@@ -13,7 +13,7 @@ import { createBankServer } from '../bank/service.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { CertificateChecks } from '../shared/identity.ts'
-import { admit, identify } from './bank.ts'
+import { admit, identify, revoke } from './bank.ts'
 import { writeHome } from './homes.ts'
 
 export interface Founded {
@@ -83,6 +83,18 @@ export class BankWorld {
     meanwhile(store)
     this.bank = await Bank.open({ home: openBankHome(dir), recover })
     await this.serveBank()
+  }
+
+  /** Revocation, new key and `bank serve --recover`, as in docs/operators.md. */
+  async replaceBankKey(keyName = 'next key'): Promise<void> {
+    const { dir, fingerprint } = this.bank.home
+    const { certificate } = await identify(this.net, 'bank', 'bank', keyOf(keyName))
+    await this.restartBank(() => {
+      revoke(this.net, fingerprint)
+      admit(this.net, certificate, 1n)
+      writeKeyFile(path.join(dir, 'key.json'), seedOfName(keyName))
+      fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
+    }, true)
   }
 
   /** Serves under a name, so that others can find it. Returns the address. */

@@ -4,7 +4,7 @@ import { layOutTokens } from '../../node/ledger/form.ts'
 import type { TestLedger, TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/hash.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
@@ -72,14 +72,13 @@ export function admit(
   )
 }
 
-/** Makes the ledger revoke certificates, as the authority's first revocations. */
+/** Makes the ledger revoke certificates. */
 export function revoke({ ledger, genesis }: TestNetwork, ...certificates: Digest[]): void {
-  let previous = zeroDigest
-  for (const [at, certificate] of certificates.entries()) {
-    const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: at + 1, previous }
-    const signed = signRecord({ kind: 'revocation', ...heading, certificate, reason: 'stolen' }, keyOf('authority'))
-    ledger.take(signed.bytes)
-    previous = signed.digest
+  const { fingerprint: signer } = genesis.authority
+  for (const certificate of certificates) {
+    const { number, digest: previous } = ledger.head('revocation', signer, undefined)
+    const heading = { network: ledger.network, signer, number: number + 1, previous }
+    ledger.take(signRecord({ kind: 'revocation', ...heading, certificate, reason: 'stolen' }, keyOf('authority')).bytes)
   }
 }
 

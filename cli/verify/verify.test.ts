@@ -1,10 +1,10 @@
 // What proofs and trust histories say, and what they cannot be made to say.
 import { expect, it } from 'vitest'
-import type { TestNetwork } from '../../node/testing/client.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { createProof, proofToJson, type VerdictProof } from '../../proto/proof.ts'
-import { revoke } from '../testing/bank.ts'
+import { signRecord } from '../../proto/records.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
 import { forged, Scene } from '../testing/evidence.ts'
 import { altered } from '../testing/homes.ts'
 import { verifyProofFile } from './proof-file.ts'
@@ -58,8 +58,14 @@ it('a proof says how much of a payment is valid, and that a record was refused',
   expect(says(proofToJson(scene.decide([payment])(0)))).toBe(
     `payment ${scene.digest(payment)}: 2 of 3 tokens are valid, 2 consumed`,
   )
-  for (const certificate of ['ab', 'cd'])
-    revoke({ ledger, genesis: ledger.genesis } as TestNetwork, certificate.repeat(32))
+  const first = {
+    network: ledger.network,
+    signer: ledger.genesis.authority.fingerprint,
+    number: 1,
+    previous: zeroDigest,
+  }
+  for (const certificate of ['ab'.repeat(32), 'cd'.repeat(32)])
+    ledger.take(signRecord({ kind: 'revocation', ...first, certificate, reason: 'stolen' }, keyOf('authority')).bytes)
   expect(says(JSON.stringify(last(scene).proof))).toBe('the ledger refused this revocation: number_used')
 })
 

@@ -17,7 +17,7 @@ import {
   totalsAfter,
   type WalletEvent,
 } from './rules.ts'
-import type { Restoration, WalletStore } from './store.ts'
+import type { Restoration, WalletStore, WriteOff } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
 /** Returns the name of the bank that issued some tokens, which are all of one. */
@@ -116,6 +116,18 @@ export class WalletBook {
     this.#restoration = { restoredAt, auditors: this.auditorsToAsk }
     await this.apply({ type: 'doubt', tokens: free }, [this.store.putRestoration(this.#restoration)])
     return free.length
+  }
+
+  /** Lets tokens arrive again as unchecked, with the auditors that have to be asked about them. */
+  recheck(tokens: readonly LooseToken[], auditors: readonly string[], more: readonly WriteOp[]): Promise<void> {
+    this.#restoration = { ...this.#restoration!, auditors: [...new Set([...this.auditorsToAsk, ...auditors])] }
+    const noted = this.store.putRestoration(this.#restoration)
+    return this.apply({ type: 'receive', tokens, as: 'unchecked' }, [noted, ...more])
+  }
+
+  /** Names the keys that may answer for a bank. Call it before asking: one of them may be revoked meanwhile (U9). */
+  wordOf(bank: string): Pick<WriteOff, 'bank' | 'revoked'> {
+    return { bank, revoked: this.#home.members.revokedCount('bank', bank) }
   }
 
   /** Returns the usable tokens in a state as a new array, including those that are too old to pay with. */

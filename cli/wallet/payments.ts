@@ -192,15 +192,20 @@ export class Payments {
   }
 
   /**
-   * Takes back the tokens of a claim if its auditor has lost the approval, and rejected the payment since (U4). Makes no
-   * inquiry, which would have an auditor with an old store deny a sale that may have been delivered.
+   * Takes back the tokens of a claim if its auditor has lost the approval or never given it, and rejects the payment (U4).
+   * An inquiry would have an auditor with an old store deny a sale that may have been delivered. So one is made only if a
+   * thief may have signed the approval, and the vendor says that it has no such sale.
    */
-  async regain(entry: PaymentEntry): Promise<PaymentEntry> {
+  async regain(entry: PaymentEntry, isUnsold: boolean): Promise<PaymentEntry> {
     const { digest, payment } = entry
-    // the tokens are in a block, or those of a former key
-    if (entry.authorization?.statement.block !== 0 || !bytesEqual(payment.holder, this.#home.key.publicKey))
-      return entry
-    const reply = await this.#parties.auditor<VendorReply>(payment.auditor, 'GET', `/payments/${digest}`)
+    const approval = entry.authorization?.statement
+    const mayBeForged = approval !== undefined && this.#home.members.isRevoked(approval.signer)
+    const isInBlock = approval?.block !== 0 && !mayBeForged
+    if (isInBlock || !bytesEqual(payment.holder, this.#home.key.publicKey)) return entry
+    const reply: VendorReply =
+      mayBeForged && isUnsold
+        ? await this.#parties.auditor(payment.auditor, 'POST', '/inquiries', presentedToJson(payment))
+        : await this.#parties.auditor(payment.auditor, 'GET', `/payments/${digest}`)
     const authorization = await this.#news.read(() =>
       readAuthorization(reply.authorization, this.#home, payment.auditor, digest),
     )

@@ -120,6 +120,7 @@ export async function checkRestored(context: WalletContext, { restoredAt }: Rest
     })
   const auditors = book.auditorsToAsk
   const serving = auditors.filter(name => !home.members.hasEnded('auditor', name))
+  const word = book.wordOf(home.own.bank)
   const [atAuditors, atBank, payments] = await Promise.all([
     Promise.all(serving.map(name => statesAt(context, 'auditor', unchecked, name))),
     statesAt(context, 'bank', unchecked),
@@ -137,7 +138,8 @@ export async function checkRestored(context: WalletContext, { restoredAt }: Rest
     (token, at) => atBank[at] === 'unknown' && atAuditor[at] === 'unknown' && book.isUnchanged(token),
   )
   const free = unused.filter(token => !stranded.has(tokenName(token)))
-  if (free.length + used.length > 0) await book.apply({ type: 'check', free, used })
+  if (free.length + used.length > 0)
+    await book.apply({ type: 'check', free, used }, book.store.putWriteOff({ ...word, tokens: used, auditors }))
   if (atAuditor.some((state, at) => state === 'unsure' && atBank[at] === 'unknown'))
     throw new MupibError('too_early', `${serving.join(' or ')} may still hear of payments that its store lacks`, {
       hint: `mupib user recover again in ${Math.ceil(paymentMs / 1_000)} s, or when the auditor's bank is back`,

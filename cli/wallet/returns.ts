@@ -2,6 +2,7 @@
 // (U5).
 
 import type { LooseToken } from '../../node/ledger/form.ts'
+import type { WriteOp } from '../../node/storage/database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { signPayload } from '../../proto/token.ts'
@@ -57,12 +58,15 @@ export async function beginReturns(
 
 /** Forgets the unchecked tokens that the bank knows as used. Throws what asking it throws. */
 export async function dropUsed(context: WalletContext): Promise<void> {
-  const { book } = context
-  const used = await usedOf(context, book.tokensIn('unchecked'))
-  await book.apply({ type: 'check', free: [], used: [...used].filter(token => book.isUnchanged(token)) })
+  const { home, book } = context
+  const word = book.wordOf(home.own.bank)
+  const used = [...(await usedOf(context, book.tokensIn('unchecked')))].filter(token => book.isUnchanged(token))
+  const writeOff = book.store.putWriteOff({ ...word, tokens: used, auditors: book.auditorsToAsk })
+  await book.apply({ type: 'check', free: [], used }, writeOff)
 }
 
-function signReturn(home: WalletHome, number: number, of: readonly LooseToken[], time: number): ReturnEntry {
+/** Signs tokens back to their bank. The same tokens and time, in milliseconds since 1970, give the same return. */
+export function signReturn(home: WalletHome, number: number, of: readonly LooseToken[], time: number): ReturnEntry {
   const tokens = of.map(({ group, index, signature }) => ({ group, index, signature }))
   const digest = paymentDigest(home.network, { ...returnTo(issuerOf(home, tokens), time), tokens })
   const payment = { time, signature: signPayload(digest, home.key), tokens }
@@ -122,6 +126,7 @@ export async function finishReturn(context: WalletContext, entry: ReturnEntry, r
   const { home, book } = context
   const { digest, payment } = entry
   const bank = book.bankOf(entry)
+  const word = { ...book.wordOf(bank), returnedAt: payment.time }
   let refunded = 0
   try {
     // a bank that was removed gets no verdict any more, and nobody takes its tokens
@@ -130,11 +135,12 @@ export async function finishReturn(context: WalletContext, entry: ReturnEntry, r
     // The bank refuses a whole return for one used token, which would leave the others returning for ever.
     const used = round < roundsMax && toMupibError(error).code === 'conflict' && (await usedOf(context, payment.tokens))
     if (!used || used.size === 0) throw error
-    const rest = await returnRest(context, entry, used)
+    const rest = await returnRest(context, entry, used, book.store.putWriteOff({ ...word, tokens: [...used] }))
     return rest.refunded === undefined ? finishReturn(context, rest, round + 1) : rest
   }
   const done = { ...entry, refunded }
-  await book.note(done, { type: 'returned', to: digest, tokens: payment.tokens, refunded })
+  const { tokens } = payment
+  await book.note(done, { type: 'returned', to: digest, tokens, refunded }, book.store.putWriteOff({ ...word, tokens }))
   return done
 }
 
@@ -143,6 +149,7 @@ async function returnRest(
   context: WalletContext,
   entry: ReturnEntry,
   used: ReadonlySet<LooseToken>,
+  writeOff: readonly WriteOp[],
 ): Promise<ReturnEntry> {
   const { home, book } = context
   const { digest, payment } = entry
@@ -160,10 +167,10 @@ async function returnRest(
   ]
   if (rest.length === 0) {
     const done = { ...entry, refunded: 0 }
-    await book.note(done, events)
+    await book.note(done, events, writeOff)
     return done
   }
   const smaller = signReturn(home, entry.number, rest, Date.now())
-  await book.note(smaller, [...events, { type: 'return', to: smaller.digest, tokens: rest, from: digest }])
+  await book.note(smaller, [...events, { type: 'return', to: smaller.digest, tokens: rest, from: digest }], writeOff)
   return smaller
 }

@@ -6,8 +6,8 @@
 // U3 Pledged tokens become free again only by the auditor's signed `declined` or `not_queued`, and not before its date.
 //    A vendor's word frees none.
 // U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
-//    remains a claim against the vendor. If the auditor loses its approval and rejects the payment, the tokens arrive
-//    again.
+//    remains a claim against the vendor. If the approval was lost, or a thief's, and the auditor rejects the payment,
+//    the tokens arrive again.
 //    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank. They
 //    never become free, not even after the checks of U6.
 // U5 Tokens on their way back to the bank never become free again. The bank's answer ends them. If the bank refuses
@@ -20,6 +20,8 @@
 // U7 A token arrives once, and all tokens of a publication agree in what they share, whatever the bank sends.
 // U8 A wallet spends and returns only tokens of the bank that it names now. Those of a former one stay as they are.
 //    What is open with a former one is finished there.
+// U9 The bank's word may be a thief's. So after each revocation of one of its keys, it is asked again about the tokens
+//    that its word has ended (U5, U6). Those that are not used arrive again, in the state that they had.
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { assert, MupibError } from '../../proto/errors.ts'

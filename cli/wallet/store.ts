@@ -1,7 +1,8 @@
 // A wallet's store: its tokens, the proofs of their publications, and a journal of its actions. Every change is one
 // synced write.
+import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
-import { Reader, toHex, Writer } from '../../proto/bytes.ts'
+import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { signatureBytes } from '../../proto/keys.ts'
 import type { TokenGroup } from '../../proto/token.ts'
@@ -25,6 +26,27 @@ export interface KeptGroup {
   readonly proof: unknown
   /** First and last index of the tokens of each withdrawal. */
   readonly ranges: readonly (readonly [first: number, last: number])[]
+}
+
+/** Tokens that ended on nothing but a bank's word (U9). */
+export interface WriteOff {
+  readonly bank: string
+  /** How many of the bank's certificates were known to be revoked before it was asked. */
+  readonly revoked: number
+  readonly tokens: readonly LooseToken[]
+  /** If they were in a return: its time, in milliseconds since 1970. */
+  readonly returnedAt?: number
+  /** If they were unchecked: the auditors in whose queues they may wait. */
+  readonly auditors?: readonly string[]
+}
+
+type WriteOffRow = Omit<WriteOff, 'tokens'> & {
+  readonly tokens: readonly (readonly [issuer: Digest, publication: number, index: number, signature: string])[]
+}
+
+function writeOffKey({ bank, revoked, tokens: [first] }: WriteOff): Uint8Array {
+  const place = first ? [first.group.bank, first.group.publication, first.index] : []
+  return actorKey(actorPrefixes.writeOff, Buffer.from(`${bank}\0`), revoked, ...place)
 }
 
 /** Stands for the ranges of an earlier version, which did not keep them. */
@@ -104,6 +126,36 @@ export class WalletStore {
     return this.#database.has(actorKey(actorPrefixes.refusedOrder, order))
   }
 
+  /** Stores nothing if there are no tokens. */
+  putWriteOff(writeOff: WriteOff): WriteOp[] {
+    const tokens = writeOff.tokens.map(({ group, index, signature }) => [
+      group.bank,
+      group.publication,
+      index,
+      toHex(signature),
+    ])
+    return tokens.length === 0 ? [] : [put(writeOffKey(writeOff), encodeJson({ ...writeOff, tokens }))]
+  }
+
+  dropWriteOff(writeOff: WriteOff): WriteOp {
+    return drop(writeOffKey(writeOff))
+  }
+
+  /** Returns what ended on a bank's word while fewer than `revoked` of its certificates were known to be revoked. */
+  writeOffs(bank: string, revoked: number): Promise<WriteOff[]> {
+    const startOf = (count: number) => writeOffKey({ bank, revoked: count, tokens: [] })
+    const groupOf = this.#groupReader()
+    return listRows(this.#database, { gte: startOf(0), lt: startOf(revoked) }, (_, row) => {
+      const kept = decodeJson<WriteOffRow>(row)
+      const tokens = kept.tokens.map(([issuer, publication, index, signature]) => ({
+        group: groupOf(issuer, publication),
+        index,
+        signature: bytesOfHex(signature),
+      }))
+      return { ...kept, tokens }
+    })
+  }
+
   putTotals(totals: Totals): WriteOp {
     return put(actorKey(actorPrefixes.walletTotals), encodeJson(totals))
   }
@@ -122,16 +174,23 @@ export class WalletStore {
     return row ? decodeJson<Totals>(row) : noTotals
   }
 
-  async tokens(): Promise<OwnToken[]> {
+  /** Reads each group once, and only on demand: the store keeps those of every withdrawal. */
+  #groupReader(): (bank: Digest, publication: number) => TokenGroup {
     const groups = new Map<string, TokenGroup>()
+    return (bank, publication) => {
+      const name = `${bank}-${publication}`
+      if (!groups.has(name)) groups.set(name, this.group(bank, publication)!.group)
+      return groups.get(name)!
+    }
+  }
+
+  async tokens(): Promise<OwnToken[]> {
+    const groupOf = this.#groupReader()
     const tokens: OwnToken[] = []
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.walletToken))) {
       const reader = new Reader(row)
       const signature = Uint8Array.from(reader.fixed(signatureBytes))
-      const name = toHex(key.subarray(1, -8))
-      // only the groups of these tokens: the store keeps those of every withdrawal
-      const group = groups.get(name) ?? this.group(toHex(key.subarray(1, 33)), numberOfKey(key.subarray(0, -8)))!.group
-      groups.set(name, group)
+      const group = groupOf(toHex(key.subarray(1, 33)), numberOfKey(key.subarray(0, -8)))
       tokens.push({ group, index: numberOfKey(key), signature, state: decodeState(reader) })
     }
     return tokens

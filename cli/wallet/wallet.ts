@@ -5,6 +5,7 @@ import { setMaxListeners } from 'node:events'
 import { abandon, shutDown } from '../../node/shut-down.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
+import { Turn } from '../../node/turn.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { checkUnexpired, type PartyHome } from '../shared/actor-home.ts'
@@ -22,6 +23,7 @@ import { checkRestored, refuseOldCopy } from './restored.ts'
 import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
 import type { OwnToken } from './rules.ts'
 import { type Restoration, WalletStore } from './store.ts'
+import { reviewWriteOffs } from './write-offs.ts'
 
 export interface WalletSettings {
   /** Name of the bank that issues its tokens. */
@@ -68,6 +70,7 @@ export class Wallet {
   readonly #orders: Orders
   readonly #payments: Payments
   readonly #repeats = new Repeats()
+  readonly #reviewing = new Turn()
   readonly #ending = new AbortController()
   #isCurrent: Promise<void> | undefined
   /** Entries in progress, by number; nothing else works on them meanwhile. */
@@ -178,6 +181,9 @@ export class Wallet {
     await this.#context.news.refresh()
     const canAsk = mayBeOld && !this.home.members.hasEnded('bank', this.home.own.bank)
     const unasked = canAsk ? await this.#orders.find().then(() => undefined, toMupibError) : undefined
+    const unreviewed = await this.#reviewing
+      .run(() => reviewWriteOffs(this.#context))
+      .then(() => undefined, toMupibError)
     const outcomes = await this.#recoverAll(this.book.openEntries)
     // the bank was not asked about tokens that have arrived or become free just now
     if (outcomes.length > 0) this.#isCurrent = undefined
@@ -190,7 +196,7 @@ export class Wallet {
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
     // only from a store that is known to be current, or some might be spent already
     if (mayBeOld && !unasked && !old) outcomes.push(...(await this.#returnLate()))
-    return { outcomes, problem: problem ?? unasked ?? old }
+    return { outcomes, problem: problem ?? unasked ?? old ?? unreviewed }
   }
 
   /** Gives back tokens that are too old to pay. Those that have only just arrived or become free may be about to expire. */
@@ -231,7 +237,8 @@ export class Wallet {
     const asked = await this.#once(entry, () => this.#payments.askVendor(entry, false))
     const hasEnded = this.home.members.hasEnded('auditor', entry.payment.auditor)
     if (asked.entry.state === 'claim' && !hasEnded) {
-      const ruled = await this.#once(asked.entry, () => this.#payments.regain(asked.entry))
+      const isUnsold = asked.problem?.code === 'not_found'
+      const ruled = await this.#once(asked.entry, () => this.#payments.regain(asked.entry, isUnsold))
       return ruled.entry.state === 'claim' ? { ...ruled, problem: asked.problem ?? ruled.problem } : ruled
     }
     if (asked.entry.state !== 'open') return asked

@@ -1,0 +1,165 @@
+// A thief answers in the place of a wallet's bank or auditor. After the revocation, the user gets everything back.
+import { setTimeout as pause } from 'node:timers/promises'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { until } from '../../node/testing/waiting.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
+import type { Auditor } from '../auditor/auditor.ts'
+import type { Returned } from '../bank/returns.ts'
+import { rekey } from '../testing/auditor.ts'
+import { revoke } from '../testing/bank.ts'
+import { run } from '../testing/in-process.ts'
+import { PartyWorld } from '../testing/party-world.ts'
+import { Counterparties } from './counterparties.ts'
+import type { Wallet } from './wallet.ts'
+
+let world: PartyWorld
+let auditor: Auditor
+let wallet: Wallet
+
+beforeEach(async () => {
+  // a bank that recovers waits for the largest difference between clocks, and for two blocks
+  world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100 } })
+  auditor = await world.auditor(20)
+  wallet = await world.wallet('alice', 10)
+  await wallet.withdraw(10)
+})
+afterEach(async () => {
+  vi.restoreAllMocks()
+  await world.close()
+})
+
+/** Like the next command, which asks for news at once. */
+async function reopen(): Promise<void> {
+  await wallet.close()
+  wallet = await world.openWallet(wallet.home.dir)
+}
+
+describe('with the key of the bank', () => {
+  async function replaceKey(keyName?: string): Promise<void> {
+    await world.replaceBankKey(keyName)
+    await reopen()
+  }
+
+  const confirmReturns = (refunded: number) =>
+    vi.spyOn(world.bank, 'takeBack').mockResolvedValue({ tokens: [], refunded, balance: 0n } as unknown as Returned)
+
+  const callUsed = (count: number) =>
+    vi
+      .spyOn(world.bank, 'tokenStates')
+      .mockImplementation(async (_, serials) =>
+        Object.fromEntries(serials.map((serial, at) => [serial, at < count ? 'consumed' : 'unknown'])),
+      )
+
+  /** Leaves the wallet as a restore does, once payments from before have run out. */
+  async function restoreLongAgo(): Promise<void> {
+    // a new auditor is unsure at first
+    vi.spyOn(auditor.context.salesWindow, 'end').mockReturnValue(0)
+    await wallet.book.doubt(1)
+  }
+
+  it('gets no tokens once the key is revoked', async () => {
+    await wallet.close()
+    const { fingerprint } = world.bank.home
+    revoke(world.net, fingerprint)
+    await until(() => auditor.home.members.isRevoked(fingerprint))
+    expect((await run('user', 'return', '--all', '--dir', wallet.home.dir)).errors).toContain('nothing was begun')
+    expect((await world.openWallet(wallet.home.dir)).balance()).toMatchObject({ tokens: 10, open: 0 })
+  })
+
+  it.each([10, 0])('answers a return with %i refunds: the same one is sent again', async refunded => {
+    confirmReturns(refunded)
+    const [first] = await wallet.returnTokens()
+    await replaceKey()
+    const [{ outcomes }] = await Promise.all([wallet.recover(), wallet.recover()])
+    expect(outcomes).toMatchObject([{ entry: { digest: first!.entry.digest, refunded: 10 } }])
+    expect(await wallet.account()).toMatchObject({ balance: '10' })
+    expect((await wallet.recover()).outcomes).toEqual([])
+  })
+
+  it.each([10, 4])('refuses a return for %i used tokens: they go back, and never become free', async count => {
+    vi.spyOn(world.bank, 'takeBack').mockImplementationOnce(() => {
+      callUsed(count)
+      throw new MupibError('conflict', 'used')
+    })
+    await wallet.returnTokens()
+    await replaceKey()
+    expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { refunded: count } }])
+    expect([wallet.book.tokens.size, (await wallet.account()).balance]).toEqual([0, '10'])
+  })
+
+  it.each(['checkRestored', 'returnUnchecked'] as const)(
+    'calls tokens used in %s: they are checked again',
+    async ask => {
+      await restoreLongAgo()
+      callUsed(10)
+      await wallet[ask]()
+      expect(wallet.book.tokens.size).toBe(0)
+      await replaceKey()
+      expect((await wallet.recover()).problem).toBeUndefined()
+      expect(wallet.balance()).toMatchObject({ tokens: 10 })
+    },
+  )
+
+  it('steals the next key too: the bank is asked once after each revocation', async () => {
+    await restoreLongAgo()
+    callUsed(10)
+    await wallet.checkRestored()
+    await replaceKey()
+    const asked = callUsed(10)
+    await wallet.recover(false)
+    await wallet.recover(false)
+    expect(asked).toHaveBeenCalledOnce()
+    await replaceKey('third key')
+    await wallet.recover(false)
+    expect(wallet.balance()).toMatchObject({ tokens: 10 })
+  })
+
+  it('cannot have tokens freed without the former auditor in whose queue they may wait', async () => {
+    await restoreLongAgo()
+    await wallet.book.recheck([], ['former'], [])
+    callUsed(10)
+    await wallet.returnUnchecked()
+    // with nothing in doubt, this forgets former auditors
+    await restoreLongAgo()
+    await replaceKey()
+    expect((await wallet.recover()).problem?.message).toContain('former')
+    expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
+  })
+
+  it('a question that fails is reported and kept, and holds up no other', async () => {
+    confirmReturns(5)
+    await wallet.returnTokens(5)
+    await wallet.returnTokens(5)
+    await replaceKey()
+    vi.spyOn(world.bank, 'tokenStates').mockRejectedValueOnce(new MupibError('not_found', 'no such token'))
+    const outcomes = [{ entry: { refunded: 5 } }]
+    expect(await wallet.recover()).toMatchObject({ outcomes, problem: { code: 'not_found' } })
+    expect(await wallet.recover()).toMatchObject({ outcomes, problem: undefined })
+  })
+})
+
+describe('with the key of the auditor', () => {
+  const cutOffVendor = () =>
+    vi.spyOn(Counterparties.prototype, 'vendor').mockRejectedValueOnce(new MupibError('unreachable', 'no way'))
+  const recovered = async () => (await wallet.recover()).outcomes.map(({ entry }) => entry)
+
+  it.each([0, 7])('approves a payment that no vendor has, in block %i: its tokens come back', async block => {
+    await world.till('kiosk')
+    cutOffVendor()
+    const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 10n, deadlineMs: 1 })
+    await pause(5)
+    const { network, fingerprint: signer, key } = auditor.home
+    const heading = { kind: 'authorization', network, signer, payload: entry.digest, time: Date.now() } as const
+    const authorization = statementToJson(signStatement({ ...heading, answer: 'approved', reason: '', block }, key))
+    vi.spyOn(Counterparties.prototype, 'auditor').mockResolvedValueOnce({ authorization })
+    await recovered()
+    expect(await recovered(), 'before the revocation').toMatchObject([{ state: 'claim' }])
+    await world.restartAuditor(() => rekey(world, auditor.home))
+    await reopen()
+    cutOffVendor()
+    expect(await recovered(), "without the vendor's word").toMatchObject([{ state: 'claim' }])
+    expect(await recovered()).toMatchObject([{ state: 'declined' }])
+    expect(wallet.balance()).toMatchObject({ tokens: 10, open: 0 })
+  })
+})
