@@ -86,6 +86,8 @@ export interface HandedOut {
   readonly publication: number
   readonly tokens: readonly LooseToken[]
   readonly proof: VerdictProof
+  /** The publication as signed, which has the hashes of the tokens. */
+  readonly record: Uint8Array
 }
 
 /** A request for tokens. Without a name, the order gets a new one. */
@@ -348,7 +350,7 @@ export class Bank {
    */
   handOut(number: number, of: { readonly holder?: Uint8Array | undefined; readonly order?: string } = {}): HandedOut {
     const issued = this.#published(number)
-    return { publication: number, tokens: tokensOf(issued, of), proof: this.proof(number) }
+    return { publication: number, tokens: tokensOf(issued, of), proof: this.proof(number), record: issued.record.bytes }
   }
 
   #published(number: number): Issued {

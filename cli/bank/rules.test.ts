@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { limits } from '../../proto/limits.ts'
 import { userKey } from '../testing/homes.ts'
-import { nextPublication, sealedOrderBytes } from './rules.ts'
+import { nextPublication, sealedOrderBytes, sharedBytesMax } from './rules.ts'
 
 const order = (name: string, count: number) => ({ name, holder: userKey(name).publicKey, order: '', count })
 const names = (orders: readonly { name: string; count: number }[]) =>
@@ -25,7 +25,8 @@ it('a publication has one order of each holder', () => {
 })
 
 it('a publication has no more orders than it can seal', () => {
-  const most = Math.floor(limits.sealedOrdersBytes / sealedOrderBytes)
+  const most = Math.floor(sharedBytesMax / (32 + sealedOrderBytes))
+  expect(most * sealedOrderBytes).toBeLessThan(limits.sealedOrdersBytes)
   const waiting = Array.from({ length: most + 1 }, (_, i) => ({ holder: Buffer.from(`${i}`), order: '', count: 1 }))
   expect(nextPublication(waiting)).toMatchObject({ tokens: most, rest: [waiting.at(-1)] })
 })
@@ -33,4 +34,9 @@ it('a publication has no more orders than it can seal', () => {
 it('a small order does not overtake one that has to wait for the next publication', () => {
   const waiting = [order('alice', 1), order('bob', limits.publicationTokens), order('carol', 1)]
   expect(names(nextPublication(waiting).taken)).toEqual(['alice 1'])
+})
+
+it('a large order shares its publication with nobody, who would have to download it', () => {
+  const [large, small] = [order('alice', 2_048), order('bob', 1)]
+  expect([nextPublication([large, small]).rest, nextPublication([small, large]).rest]).toEqual([[small], [large]])
 })

@@ -58,6 +58,9 @@ export function checkOrder({ count, holder, order }: TokenOrder): void {
     })
 }
 
+/** Most hashes and sealed orders in a publication of several holders. Each of them downloads it, perhaps on a slow link. */
+export const sharedBytesMax = 64 * 1024
+
 /**
  * Takes the first order of each holder, as many as fit into one publication. The rest waits for the next. A wallet
  * relies on this: it takes an order for received if it has any tokens of that publication.
@@ -71,9 +74,8 @@ export function nextPublication<T extends TokenOrder>(
   let tokens = 0
   for (const order of waiting) {
     const holder = toHex(order.holder)
-    const fits =
-      tokens + order.count <= limits.publicationTokens &&
-      (taken.length + 1) * sealedOrderBytes <= limits.sealedOrdersBytes
+    const bytes = (tokens + order.count) * 32 + (taken.length + 1) * sealedOrderBytes
+    const fits = taken.length === 0 || bytes <= sharedBytesMax
     if (holders.has(holder)) served.push(order)
     else if (unserved.length > 0 || !fits) unserved.push(order)
     else {

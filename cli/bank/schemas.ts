@@ -145,7 +145,12 @@ export const bankSchemas = {
   debit: route('books money that goes out, once for each reference', cashBooked, { body: cashOrder }),
   withdrawal: route(
     'tokens for money of the own account; answers once their publication is final',
-    object({ order, ...handedOut, balance: amount }),
+    object({
+      order,
+      ...handedOut,
+      record: { type: 'string', description: 'the signed publication, in hex' },
+      balance: amount,
+    }),
     { body: object({ order, count: orderCount }) },
   ),
   withdrawals: route(

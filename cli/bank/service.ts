@@ -1,7 +1,7 @@
 // The bank's HTTP API: parties with an account ask about their own; everything else is for its operator.
 import swagger from '@fastify/swagger'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { bytesEqual, bytesOfHex, fromHex } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex, fromHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
@@ -119,7 +119,8 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
       const handed = await bank.refusals.guard(reply, () =>
         bank.issueFinal({ ...request.body, holder: holderOf(request) }, read => server.scan(request, read)),
       )
-      return { order: handed.order, ...handedOutToJson(handed), balance: bank.account(accountOf(request)).balance }
+      const { balance } = bank.account(accountOf(request))
+      return { order: handed.order, ...handedOutToJson(handed), record: toHex(handed.record), balance }
     },
   )
   server.get(

@@ -9,10 +9,10 @@ import { certificateToPem, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
-import { decodeRecord, signRecord } from '../../proto/records.ts'
+import { decodeRecord, type Publication, signRecord } from '../../proto/records.ts'
 import { type Authorization, signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
+import { groupDigest, signPayload, signToken, TokenHasher } from '../../proto/token.ts'
 import { BankStore } from '../bank/store.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import { statementFromJson } from '../shared/authorization.ts'
@@ -310,6 +310,9 @@ describe('withdrawing', () => {
       [{ ...reply, proof: proofOf(returned.record) }, /not of a publication/],
       [{ ...reply, proof: { ...(reply.proof as object), stateRoot: 'ab'.repeat(32) } }, 'bad_proof'],
       [{ ...reply, proof: undefined }, 'bad_proof'],
+      [{ ...reply, record: other.record }, /of another publication/],
+      [{ ...reply, record: undefined }, /publication is missing/],
+      [{ ...reply, record: 'no hex' }, 'malformed'],
       [{ ...reply, publication: 2 }, /of another publication/],
       [changed({ signature: '00'.repeat(64) }), /not signed by the bank/],
       [group({ bank: 'ab'.repeat(32) }), /of another publication/],
@@ -371,13 +374,42 @@ describe('a bank that answers an order with tokens of an earlier one (U7)', () =
     expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 2 })
   })
 
-  it('does not alter the tokens that are there', async () => {
+  it.each([
+    ['other terms', { issuedAt: 1 }, 0],
+    ['another index', {}, 9],
+  ])('nor tokens that it signs with %s, and has not published', async (_, terms, index) => {
     const { wallet } = await lyingBank((first, { bank: { home } }) => {
-      const group = { ...first.tokens[0]!.group, issuedAt: 1 }
-      const signature = signToken(groupDigest(bytesOfHex(home.network), group), 9, home.key)
-      return { ...first, tokens: [{ group, index: 9, signature }] }
+      const group = { ...first.tokens[0]!.group, ...terms }
+      const signature = signToken(groupDigest(bytesOfHex(home.network), group), index, home.key)
+      return { ...first, tokens: [{ group, index, signature }] }
     })
-    await expect(wallet.withdraw(1)).rejects.toThrow(/differ from earlier tokens/)
+    await expect(wallet.withdraw(1)).rejects.toThrow(/not what the bank has published/)
+  })
+
+  it('nor tokens whose hashes it has published with other terms', async () => {
+    const { wallet } = await lyingBank((first, { bank: { home }, net: { ledger } }) => {
+      const group = { ...first.tokens[0]!.group, publication: 2, issuedAt: 1 }
+      const digest = groupDigest(bytesOfHex(home.network), group)
+      const signature = signToken(digest, 0, home.key)
+      const hasher = new TokenHasher()
+      hasher.group(digest)
+      const { record, digest: previous } = decodeRecord(first.record)
+      const { bytes } = signRecord(
+        { ...(record as Publication), number: 2, previous, hashes: hasher.hash(0, signature) },
+        home.key,
+      )
+      const proof = createProof(ledger.answers.get(ledger.take(bytes))!, ledger.network)
+      return { ...first, publication: 2, record: bytes, proof, tokens: [{ group, index: 0, signature }] }
+    })
+    await expect(wallet.withdraw(1)).rejects.toThrow(/not what the bank has published/)
+  })
+
+  it('does not alter unpublished tokens that an earlier version took', async () => {
+    const { wallet } = await lyingBank()
+    const { store } = wallet.book
+    const [kept] = await store.groups()
+    await store.write([store.putGroup({ ...kept!, group: { ...kept!.group, issuedAt: 1 } })])
+    await expect(wallet.withdraw(2)).rejects.toThrow(/differ from earlier tokens/)
   })
 })
 

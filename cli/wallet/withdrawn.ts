@@ -1,11 +1,11 @@
-// Checks the tokens received from a bank against the wallet's order: the proof against genesis, and the bank's
-// signature on every token. The proof covers the publication's record, not each hash in it. If a token differs from
-// the published one, the bank's signature on it is the evidence.
+// Checks the tokens received from a bank against the wallet's order: the proof against genesis, the publication against
+// the proof, and every token against its hash there and the bank's key.
 import type { LooseToken } from '../../node/ledger/form.ts'
-import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
+import { bytesEqual, bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
-import { groupDigest, type TokenGroup, verifyToken } from '../../proto/token.ts'
+import { decodeHashedRecord, digestOfRecordBytes, type Publication } from '../../proto/records.ts'
+import { groupDigest, type TokenGroup, TokenHasher, verifyToken } from '../../proto/token.ts'
 import { FieldReader } from '../shared/config.ts'
 import { groupFromJson, groupToJson } from '../shared/payment.ts'
 import type { WalletBook } from './book.ts'
@@ -34,7 +34,7 @@ export function checkWithdrawn(
   count: number,
   name = home.own.bank,
 ): Withdrawn {
-  const { publication, tokens: rows, proof } = reply
+  const { tokens: rows, proof } = reply
   if (!Array.isArray(rows) || rows.length !== count) return fail(`not ${count} of them`)
   const read = rows.map((row, i) => {
     const fields = new FieldReader(row, `tokens[${i}]`, 'malformed')
@@ -45,7 +45,7 @@ export function checkWithdrawn(
     }
   })
   const { group } = read[0]!
-  const publishedAt = checkPublication(group, publication, proof, home)
+  const { published, publishedAt } = checkPublication(group, reply, home)
   const bank = home.members.named('bank', name)
   const { publicKey } = home.members.certificateOf('bank', name, group.bank)
   if (group.value !== bank.tokenValue) fail(`each is worth ${group.value}, not ${bank.tokenValue}`)
@@ -57,16 +57,32 @@ export function checkWithdrawn(
     if (!verifyToken(digest, { ...token, group: 0 }, publicKey)) fail('one is not signed by the bank')
   }
   if (new Set(read.map(({ index }) => index)).size < count) fail('one comes twice')
+  // V2: the ledger would reject them, and with them every payment and return that they are in
+  const hasher = new TokenHasher()
+  hasher.group(digest)
+  const isPublished =
+    (['value', 'issuedAt', 'payBy', 'expiry'] as const).every(term => group[term] === published[term]) &&
+    read.every(({ index, signature }) =>
+      bytesEqual(hasher.hash(index, signature), published.hashes.subarray(index * 32, index * 32 + 32)),
+    )
+  if (!isPublished) fail('they are not what the bank has published')
   return { publication: group.publication, group, proof, publishedAt, tokens: read.map(token => ({ ...token, group })) }
 }
 
-/** Returns the time of its block. */
-function checkPublication(group: TokenGroup, publication: unknown, proof: unknown, { genesis }: WalletHome): number {
+/** Returns the publication, and the time of its block. */
+function checkPublication(
+  group: TokenGroup,
+  { publication, proof, record: shown }: Record<string, unknown>,
+  { genesis }: WalletHome,
+): { published: Publication; publishedAt: number } {
   const { record, time } = verifyProof(parseProof(JSON.stringify(proof ?? null)), genesis)
   if (record.kind !== 'publication' || record.refusal !== undefined) fail('the proof is not of a publication')
   if (record.signer !== group.bank || record.number !== group.publication || publication !== group.publication)
     fail('the proof is of another publication')
-  return time
+  if (typeof shown !== 'string') return fail('their publication is missing, as it is from a bank of an earlier version')
+  const bytes = fromHex(shown)
+  if (digestOfRecordBytes(bytes) !== record.record) fail('the proof is of another publication')
+  return { published: decodeHashedRecord(bytes, record.record).record as Publication, publishedAt: time }
 }
 
 /**
