@@ -63,7 +63,7 @@ export const sharedBytesMax = 64 * 1024
 
 /**
  * Takes the first order of each holder, as many as fit into one publication. The rest waits for the next. A wallet
- * relies on this: it takes an order for received if it has any tokens of that publication.
+ * relies on this: it takes an order for received if as many tokens of that publication have arrived.
  */
 export function nextPublication<T extends TokenOrder>(
   waiting: readonly T[],

@@ -11,7 +11,7 @@ import type { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import { orderedAt, orderName } from './order-names.ts'
 import type { WalletContext, WalletHome } from './wallet.ts'
-import { checkWithdrawn, groupAfter } from './withdrawn.ts'
+import { arrivalOf, arrivedOf, checkWithdrawn } from './withdrawn.ts'
 
 /** Errors with which a bank refuses an order for good. It also does so by saying that it has refunded one. */
 const orderRefusals: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -85,19 +85,22 @@ export class Orders {
       isUnsent = false
       const reply = await this.#parties.bank<Record<string, unknown>>(bank, 'POST', '/withdrawals', { order, count })
       const withdrawn = await this.#news.read(() => checkWithdrawn(reply, home, count, bank))
-      const { publication, tokens, publishedAt } = withdrawn
+      const { publication, publishedAt } = withdrawn
       const done = { ...entry, publication }
       await this.#receiving.run(() => {
         // a bank can answer a new order with the tokens of an old one
         const as = book.surenessOf(Math.min(entry.time, publishedAt))
-        return book.note(done, { type: 'receive', tokens, as }, [book.store.putGroup(groupAfter(withdrawn, book))])
+        const { tokens, kept } = arrivalOf(withdrawn, book)
+        return book.note(done, { type: 'receive', tokens, as }, [book.store.putGroup(kept)])
       })
       return done
     } catch (error) {
       const { code, fields } = toMupibError(error)
       // a bank that has lost the account may have filled an earlier attempt, and charges for it once that is opened again
       const isRefused = orderRefusals.has(code) || (isNew && code === 'no_account')
-      if (isUnsent || isRefused || fields.refunded === true) await book.drop(entry)
+      // A thief has listed it wrongly, or passed its tokens on for another order. `find` brings back whatever is missing.
+      const isMisstated = !isNew && (fields.repeated === true || (code === 'conflict' && fields.field === 'count'))
+      if (isUnsent || isRefused || isMisstated || fields.refunded === true) await book.drop(entry)
       throw error
     }
   }
@@ -122,12 +125,17 @@ export class Orders {
     const issuers = [...new Set((await book.store.groups()).map(({ group }) => group.bank))].filter(
       issuer => (members.bankOf(issuer)?.name ?? bank) === bank,
     )
+    const reopen = (order: string, count: number, time: number): Promise<void> =>
+      book.note({ kind: 'withdrawal', number: book.nextNumber(), time, bank, order, count, publication: undefined })
     for (const { order, count, publication, isRecovered } of orders) {
       // a backup has tokens without the orders that brought them
-      const hasTokens = issuers.some(issuer => book.store.group(issuer, publication))
+      const arrived = Math.max(0, ...issuers.map(issuer => arrivedOf(book.store.group(issuer, publication))))
       const filled = known.get(order)
-      if (hasTokens || filled?.some(by => by === undefined || by === publication || publication === 0)) continue
+      if (arrived >= count || filled?.includes(undefined)) continue
       const namedAt = orderedAt(order, seed) ?? 0
+      // a thief has passed on only a part
+      if (arrived > 0 && (namedAt > 0 || book.restoration)) await reopen(order, count, Date.now())
+      if (arrived > 0 || filled?.some(by => by === publication || publication === 0)) continue
       // whoever saw an order that the bank has refused or forgotten can send it again, so that one says nothing about the store
       const isReplayed = namedAt > 0 && (filled !== undefined || book.store.wasRefused(order))
       if (filled && !isReplayed) continue
@@ -136,8 +144,7 @@ export class Orders {
       if (isNewer && !isReplayed) await book.doubt(Date.now())
       const time = isReplayed ? namedAt : book.restoration?.restoredAt
       if (time === undefined) continue
-      const heading = { kind: 'withdrawal', number: book.nextNumber(), time, bank } as const
-      await book.note({ ...heading, order, count, publication: undefined })
+      await reopen(order, count, time)
     }
   }
 }

@@ -127,6 +127,33 @@ describe('with the key of the bank', () => {
     expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
   })
 
+  /** Has the bank fill an order of 10, and tells the wallet that it was refused. */
+  async function interceptOrder() {
+    await wallet.returnTokens()
+    const issue = world.bank.issueFinal.bind(world.bank)
+    const issuing = vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new MupibError('insufficient_funds', 'no'))
+    await expect(wallet.withdraw(10)).rejects.toThrow()
+    return { issuing, handed: await issue(issuing.mock.calls[0]![0]) }
+  }
+
+  it('lists an order with too few tokens: the true one is found', async () => {
+    const { handed } = await interceptOrder()
+    vi.spyOn(world.bank, 'ordersOf').mockResolvedValueOnce([{ ...handed, count: 1 }] as never)
+    expect((await wallet.recover(true)).outcomes).toMatchObject([{ problem: { code: 'conflict' } }])
+    await wallet.recover(true)
+    expect(wallet.balance()).toMatchObject({ tokens: 10, open: 0 })
+  })
+
+  it('passes on a part of the tokens: the rest arrives, and only the rest', async () => {
+    const { issuing, handed } = await interceptOrder()
+    issuing.mockResolvedValueOnce({ ...handed, tokens: handed.tokens.slice(3, 5) })
+    await wallet.withdraw(2)
+    await wallet.returnTokens(1)
+    await wallet.recover(true)
+    expect(wallet.balance()).toMatchObject({ tokens: 9, open: 0 })
+    expect((await wallet.recover(true)).outcomes).toEqual([])
+  })
+
   it('a question that fails is reported and kept, and holds up no other', async () => {
     confirmReturns(5)
     await wallet.returnTokens(5)

@@ -303,6 +303,7 @@ describe('withdrawing', () => {
     const lies: [object, RegExp | string][] = [
       [{ ...reply, tokens: tokens.slice(1) }, /not 2 of them/],
       [{ ...reply, tokens: [tokens[0], tokens[0]] }, /comes twice/],
+      [{ ...reply, tokens: tokens.toReversed() }, /not in a row/],
       [{ ...reply, tokens: [tokens[0], later] }, /do not share/],
       [{ ...reply, tokens: other.tokens }, /of another publication/],
       [{ ...reply, proof: other.proof }, /of another publication/],

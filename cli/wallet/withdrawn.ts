@@ -23,8 +23,8 @@ export interface Withdrawn {
   readonly publishedAt: number
 }
 
-const fail = (why: string): never => {
-  throw new MupibError('refused', `the bank's tokens are not taken: ${why}`)
+const fail = (why: string, fields = {}): never => {
+  throw new MupibError('refused', `the bank's tokens are not taken: ${why}`, fields)
 }
 
 /** Checks a bank's reply to an order of `count` tokens. Throws `malformed`, `bad_proof`, `refused`, `not_admitted`. */
@@ -57,6 +57,8 @@ export function checkWithdrawn(
     if (!verifyToken(digest, { ...token, group: 0 }, publicKey)) fail('one is not signed by the bank')
   }
   if (new Set(read.map(({ index }) => index)).size < count) fail('one comes twice')
+  // only the first and the last index are kept
+  if (read.some(({ index }, at) => index !== read[0]!.index + at)) fail('they are not in a row')
   // V2: the ledger would reject them, and with them every payment and return that they are in
   const hasher = new TokenHasher()
   hasher.group(digest)
@@ -85,17 +87,26 @@ function checkPublication(
   return { published: decodeHashedRecord(bytes, record.record).record as Publication, publishedAt: time }
 }
 
+/** Returns how many tokens of a publication have arrived. */
+export const arrivedOf = (kept: KeptGroup | undefined): number =>
+  kept?.ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0) ?? 0
+
 /**
- * Returns what is kept of a publication once these tokens are taken too. Throws `refused` if they would make the wallet
- * spend a token twice, or alter those that it has (U7).
+ * Returns the tokens that are new, and what is kept of their publication once they are taken. A thief of the bank's key may
+ * have passed on a part of them before. Throws `refused`, with `repeated` if none is new, or if they would alter those that are there (U7).
  */
-export function groupAfter({ group, tokens, proof }: Withdrawn, book: WalletBook): KeptGroup {
-  const indices = tokens.map(({ index }) => index).sort((a, b) => a - b)
-  const [first, last] = [indices[0]!, indices.at(-1)!]
+export function arrivalOf(
+  { group, tokens: all, proof }: Withdrawn,
+  book: WalletBook,
+): { readonly tokens: readonly LooseToken[]; readonly kept: KeptGroup } {
+  const [first, last] = [all[0]!.index, all.at(-1)!.index]
   const known = book.store.group(group.bank, group.publication) ?? { group, proof, ranges: [] }
   if (JSON.stringify(groupToJson(known.group)) !== JSON.stringify(groupToJson(group)))
     fail('they differ from earlier tokens of their publication')
-  const isRepeated = known.ranges.some(([from, to]) => from <= last && first <= to)
-  if (isRepeated || tokens.some(token => book.tokens.has(tokenName(token)))) fail('they have come before')
-  return { ...known, ranges: [...known.ranges, [first, last]] }
+  const parts = known.ranges.filter(([from, to]) => from <= last && first <= to)
+  const tokens = all.filter(({ index }) => !parts.some(([from, to]) => from <= index && index <= to))
+  if (tokens.length === 0 || tokens.some(token => book.tokens.has(tokenName(token))))
+    fail('they have come before', { repeated: true })
+  const joined = [Math.min(first, ...parts.flat()), Math.max(last, ...parts.flat())] as const
+  return { tokens, kept: { ...known, ranges: [...known.ranges.filter(range => !parts.includes(range)), joined] } }
 }
