@@ -128,7 +128,7 @@ function addStatement(bank: Command): void {
 const statementText = ({ account, rows }: StatementOfJson): string =>
   `${account.role} ${account.name}, balance ${account.balance}\n${table(rows, rowColumns, 'nothing moved')}`
 
-function booksText({ entries, accounts, own, check, outstandingTokens }: BooksJson): string {
+function booksText({ entries, accounts, own, stolen, check, outstandingTokens }: BooksJson): string {
   const head = pairs([
     ['entries', entries],
     ['accounts', `${accounts.count}, holding ${accounts.total}`],
@@ -136,6 +136,9 @@ function booksText({ entries, accounts, own, check, outstandingTokens }: BooksJs
     ['owed for tokens', own.tokens],
     ['expired', own.expired],
     ['in escrow', own.escrow],
+    ...(stolen.count > 0
+      ? [['issued by thieves', `${stolen.amount}, counted as cash that never came in`] as const]
+      : []),
     ['sum of all', check.sum],
     ['check', check.holds ? 'the journal gives these balances' : check.faults.join('; ')],
   ])

@@ -17,7 +17,7 @@ import { ChannelStore } from '../channel/escrow/store.ts'
 import { writeKeyFile } from '../shared/files.ts'
 import { drop, listRows } from '../shared/rows.ts'
 import { actorPrefixes, actorRange } from '../shared/store-keys.ts'
-import { admit, decideBlock, identify, openAccount } from '../testing/bank.ts'
+import { admit, decideBlock, identify, openAccount, revoke } from '../testing/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
 import { Bank, type HandedOut } from './bank.ts'
@@ -190,6 +190,7 @@ it('also if the bank has another key by then', async () => {
   await buy(alice, 10)
   // the thief's
   await buy(alice, 20)
+  const stolenKey = bank.home.fingerprint
   const seed = seedOfName('next key')
   const { certificate } = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
   admit(net, certificate, 1n)
@@ -204,6 +205,12 @@ it('also if the bank has another key by then', async () => {
   rekey({ formerKeys: [{ key: 'key.json', upTo: 1 }] })
   await restart(copy)
   expect([balance(alice), await faults()]).toEqual([24n, [unpaid(2)]])
+  revoke(net, stolenKey)
+  await restart(copy)
+  expect([balance(alice), await faults(), (await bank.books()).stolen]).toEqual([24n, [], { count: 1, amount: 20n }])
+  rekey({})
+  await restart(copy)
+  expect(await faults(), 'only the operator knows which are stolen').toEqual([unpaid(2)])
 })
 
 it('and not for tokens that the copy had signed under a number that went to others', async () => {

@@ -19,6 +19,15 @@ function keyOf({ home, tokens }: Context, publication: number): SigningKey | und
   return [home.key, ...former].find(own => bytesEqual(own.publicKey, publicKey))
 }
 
+/** Returns whether a publication is under a revoked key, and later than the last that the operator names as the bank's own. */
+export function isDisowned(context: Context, publication: number): boolean {
+  const { members, own } = context.home
+  const signer = context.tokens.tokenUse(publication)!.bank
+  const { publicKey } = members.certificate(signer)!
+  const isNamed = own.formerKeys.some(({ key }) => bytesEqual(key.publicKey, publicKey))
+  return isNamed && members.isRevoked(signer) && !keyOf(context, publication)
+}
+
 /**
  * Restores the orders of lost publications, each publication in one write, and notes what their holders owe. One stays
  * unclaimed if the bank cannot read its orders, or if signing these again does not give the published hashes.

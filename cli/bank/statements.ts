@@ -17,6 +17,7 @@ import { neededFor } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
 import { statementRowsMax } from './json.ts'
+import { isDisowned } from './lost-tokens.ts'
 import { outstandingOf, type TokenCounts } from './token-use.ts'
 
 /** One line of a statement. */
@@ -55,6 +56,8 @@ export interface BooksReport {
   readonly openChannels: { readonly count: number; readonly amount: bigint }
   /** Paid, but not in a publication yet. */
   readonly openOrders: { readonly count: number; readonly amount: bigint }
+  /** Publications that thieves of its keys have made, and the value of their tokens. `cash` includes it. */
+  readonly stolen: { readonly count: number; readonly amount: bigint }
   readonly outstandingTokens: readonly PublicationBooks[]
   readonly check: {
     /** Sum of all balances, which must be 0. */
@@ -127,10 +130,7 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
         ? `account ${account} owes ${amount} for tokens that a lost store had issued: ${accounts.account(account) ? '' : 'open it again, and '}deposit what came in after the copy`
         : `account ${account} is owed ${-amount} for tokens that it gave back to a lost store: open it again`,
     )
-  for (const publication of await tokens.unclaimed())
-    faults.push(
-      `nobody has paid for the tokens of publication ${publication}, which this store did not issue, and whose orders it cannot read. If the bank itself signed them with an earlier key, see formerKeys in docs/operators.md`,
-    )
+  const stolen = await checkUnclaimed(context, faults)
   const sum = total + own.cash + own.tokens + own.expired + own.escrow
   if (sum !== 0n) faults.push(`all balances sum to ${sum}`)
   return {
@@ -139,9 +139,25 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
     own,
     openOrders,
     openChannels,
+    stolen,
     outstandingTokens: publications,
     check: { sum, holds: faults.length === 0, faults },
   }
+}
+
+/** Adds a fault for each publication that nobody has paid for. A known theft is none: it would hide new faults for ever. */
+async function checkUnclaimed(context: Context, faults: string[]): Promise<BooksReport['stolen']> {
+  const stolen = { count: 0, amount: 0n }
+  for (const publication of await context.tokens.unclaimed())
+    if (isDisowned(context, publication)) {
+      const { value, counts } = context.tokens.tokenUse(publication)!
+      stolen.count += 1
+      stolen.amount += value * BigInt(counts.issued)
+    } else
+      faults.push(
+        `nobody has paid for the tokens of publication ${publication}, which this store did not issue, and whose orders it cannot read. If the bank or a thief signed them with an earlier key, see formerKeys in docs/operators.md`,
+      )
+  return stolen
 }
 
 /** Compares every channel with its escrow account, and adds any fault to `faults`. */
