@@ -149,6 +149,8 @@ it('after an interrupted admit, revoke does not take a name for the replaced key
   await expect(revoke(asking, 'auditor', 'stolen')).rejects.toThrow('auditor has had several keys')
   await revoke(asking, next.fingerprint, 'stolen')
   expect(membersOn(net).isDead(next.fingerprint)).toBe(true)
+  const hint = expect.stringMatching(`Z\\), ${next.fingerprint} .*, revoked\\)$`)
+  await expect(revoke(asking, 'auditor', 'stolen')).rejects.toMatchObject({ hint })
 })
 
 it('after an interrupted admit, renew renews the present key and not the replaced one', async () => {

@@ -68,16 +68,19 @@ export function givenByName(home: AuthorityHome, named: string): Certificate {
     .flatMap(role => issuedTo(home, role, named))
     .filter(({ certificate }) => !admitted.some(other => keyOf(other) === keyOf(certificate)))
     .sort((a, b) => a.certificate.facts.notBefore - b.certificate.facts.notBefore)
+  const certificates = [...admitted, ...issued.map(({ certificate }) => certificate)]
   // revoking any certificate revokes the key
-  const keys = oneOfEachKey([...admitted, ...issued.map(({ certificate }) => certificate)])
+  const keys = oneOfEachKey(certificates)
   if (!keys[0])
     throw new MupibError('not_found', `nobody is called ${named}`, { hint: 'name a certificate by its file' })
   if (keys.length === 1) return keys[0]
+  const revoked = new Set(revokedCertificates(home))
   const shown = keys.map(certificate => {
     const { role, facts } = certificate
     const file = issued.find(other => other.certificate === certificate)?.file
     const kind = file && !personRoles.includes(role) ? `${role}, not admitted` : role
-    return `${file ?? facts.fingerprint} (${kind}, from ${isoTime(facts.notBefore)})`
+    const isRevoked = certificates.some(of => keyOf(of) === keyOf(certificate) && revoked.has(of.facts.fingerprint))
+    return `${file ?? facts.fingerprint} (${kind}, from ${isoTime(facts.notBefore)}${isRevoked ? ', revoked' : ''})`
   })
   throw new MupibError('usage', `${named} has had several keys`, { hint: `name one of these: ${shown.join(', ')}` })
 }

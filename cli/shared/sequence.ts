@@ -39,7 +39,7 @@ export function decideInSequence(
 
 /** What to do about `store_behind`. */
 export const oldCopyHint =
-  'bring back the newest copy of the store; or, if there is none, run its "serve" command with --recover (a bank also with --no-spending, until its debits are booked again)'
+  'bring back the newest copy of the store; or, if there is none, run its "serve" command with --recover (a bank also with --no-spending, until its debits are booked again). If no store was lost, the key is stolen: revoke and replace it before you recover'
 
 /** Compares a sequence with the ledger's last record. Throws `store_behind` (N3). */
 export function checkAgainstLedger(sequence: OwnSequence, ledger: SequenceHead, what: string): void {
@@ -48,7 +48,7 @@ export function checkAgainstLedger(sequence: OwnSequence, ledger: SequenceHead, 
   if (ledger.number < sequence.decided.number || own?.digest === ledger.digest) return
   throw new MupibError(
     'store_behind',
-    `the ledger holds ${what} up to number ${ledger.number}, this store only up to ${nextInSequence(sequence).number - 1}: it is an old copy`,
+    `the ledger holds ${what} up to number ${ledger.number}, this store only up to ${nextInSequence(sequence).number - 1}: it is an old copy, or the key is stolen`,
     { hint: oldCopyHint },
   )
 }

@@ -142,7 +142,7 @@ export async function checkRestored(context: WalletContext, { restoredAt }: Rest
     await book.apply({ type: 'check', free, used }, book.store.putWriteOff({ ...word, tokens: used, auditors }))
   if (atAuditor.some((state, at) => state === 'unsure' && atBank[at] === 'unknown'))
     throw new MupibError('too_early', `${serving.join(' or ')} may still hear of payments that its store lacks`, {
-      hint: `mupib user recover again in ${Math.ceil(paymentMs / 1_000)} s, or when the auditor's bank is back`,
+      hint: `mupib user recover again once the auditor has run for ${Math.ceil(paymentMs / 1_000)} s without a restart, and has reached its bank`,
     })
   return unused.filter(token => stranded.has(tokenName(token)))
 }
