@@ -17,7 +17,7 @@ import { certificateBytes, certificateToText } from '../shared/identity.ts'
 import { toJson } from '../shared/output.ts'
 import { groupFromJson, groupToJson } from '../shared/payment.ts'
 import type { WalletBook } from './book.ts'
-import { type Entry, entryFromJson, entryToJson } from './entries.ts'
+import { type Entry, entryFromJson, entryToJson, type WriteOff, writeOffFromJson, writeOffToJson } from './entries.ts'
 import { noTotals, type OwnToken, type TokenState, tokenName } from './rules.ts'
 import { anyIndex, type KeptGroup, type WalletStore } from './store.ts'
 import type { Wallet, WalletSettings } from './wallet.ts'
@@ -38,6 +38,8 @@ export interface Backup {
   readonly tokens: readonly OwnToken[]
   /** Open orders, payments and returns, and payments whose auditor has ended without an answer. */
   readonly entries: readonly Entry[]
+  /** Without tokens that have expired. */
+  readonly writeOffs: readonly WriteOff[]
 }
 
 /** Cost of scrypt: about 0.1 s and 64 MiB. */
@@ -54,25 +56,33 @@ async function momentOf(book: WalletBook) {
     const tokens = [...book.tokens.values()]
     await book.written()
     const [stranded, kept] = [await book.strandedPayments(), await book.store.groups()]
+    const writeOffs = await book.store.writeOffs()
     // the groups would name tokens that the backup lacks, and a restored wallet would never take those (U7)
     if (book.totals.received !== totals.received) continue
     const closed = stranded.filter(({ number }) => !open.some(entry => entry.number === number))
-    return { tokens, kept, entries: [...closed, ...open], formerAuditors: auditorsToAsk.slice(1) }
+    return { tokens, kept, writeOffs, entries: [...closed, ...open], formerAuditors: auditorsToAsk.slice(1) }
   }
 }
 
+const nameOf = ({ bank, publication }: Pick<TokenGroup, 'bank' | 'publication'>): string => `${bank}-${publication}`
+
 /** Returns the text of a wallet's backup. */
 export async function backupText({ home, book }: Wallet, passphrase?: string): Promise<string> {
-  const nameOf = ({ bank, publication }: TokenGroup): string => `${bank}-${publication}`
-  const { tokens: own, kept, entries, formerAuditors } = await momentOf(book)
+  const { tokens: own, kept, writeOffs, entries, formerAuditors } = await momentOf(book)
   const held = new Map(kept.map(({ group }) => [nameOf(group), [] as OwnToken[]]))
   for (const token of own) held.get(nameOf(token.group))!.push(token)
+  const now = Date.now()
   const groups = kept
     .map(each => ({ ...each, tokens: held.get(nameOf(each.group))! }))
-    .filter(({ group, tokens }) => tokens.length > 0 || group.expiry > Date.now())
+    .filter(({ group, tokens }) => tokens.length > 0 || group.expiry > now)
+  // what was written off during the reading is still among the tokens
+  const names = new Set(own.map(tokenName))
+  const ended = writeOffs
+    .map(each => ({ ...each, tokens: each.tokens.filter(of => of.group.expiry > now && !names.has(tokenName(of))) }))
+    .filter(({ tokens }) => tokens.length > 0)
   const content = {
     format: backupFormat,
-    createdAt: isoTime(Date.now()),
+    createdAt: isoTime(now),
     network: home.network,
     name: home.name,
     certificate: certificateToText(home.certificate),
@@ -86,6 +96,7 @@ export async function backupText({ home, book }: Wallet, passphrase?: string): P
       tokens: tokens.map(({ index, signature, state }) => ({ index, signature, ...state })),
     })),
     entries: entries.map(entryToJson),
+    ...(ended.length > 0 && { writeOffs: ended.map(writeOffToJson) }),
   }
   const text = toJson(content)
   return `${passphrase === undefined ? text : encrypt(text, passphrase)}\n`
@@ -157,6 +168,10 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
     part.end()
     return rows
   })
+  const byName = new Map(groups.map(({ group }) => [nameOf(group), group]))
+  const writeOffs = (fields.has('writeOffs') ? fields.array('writeOffs', Number.MAX_SAFE_INTEGER) : []).map(each =>
+    writeOffFromJson(each, (bank, publication) => byName.get(nameOf({ bank, publication })), 'bad_input'),
+  )
   const settings = fields.object('settings')
   // only for whoever looks into the file
   fields.text('createdAt')
@@ -172,6 +187,7 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
     formerAuditors: fields.has('formerAuditors') ? fields.array('formerAuditors', limits.members).map(String) : [],
     groups,
     tokens,
+    writeOffs,
     entries: fields.array('entries', Number.MAX_SAFE_INTEGER).map(entry => entryFromJson(entry, network, 'bad_input')),
   }
   settings.end()
@@ -179,7 +195,8 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
   // or the restore would succeed, and leave a wallet that never opens or counts wrongly
   if (!bytesEqual(signingKeyFromSeed(backup.seed).publicKey, backup.certificate.facts.publicKey))
     fields.fail('seed', 'the key of its certificate')
-  if (new Set(tokens.map(tokenName)).size < tokens.length) fields.fail('publications', 'a list with each token once')
+  const all = [...tokens, ...writeOffs.flatMap(each => each.tokens)]
+  if (new Set(all.map(tokenName)).size < all.length) fields.fail('publications', 'a list with each token once')
   return backup
 }
 
@@ -188,11 +205,12 @@ export function readBackup(value: unknown, passphrase?: string): Backup {
  * nothing.
  */
 export async function fillStore(store: WalletStore, backup: Backup, now: number): Promise<void> {
-  const { groups, tokens, entries, settings, formerAuditors } = backup
+  const { groups, tokens, entries, writeOffs, settings, formerAuditors } = backup
   const operations: WriteOp[] = [
     ...groups.map(group => store.putGroup(group)),
     ...tokens.map(token => store.putChange({ name: tokenName(token), token, state: token.state })),
     ...entries.flatMap(entry => store.putEntry(entry)),
+    ...writeOffs.flatMap(writeOff => store.putWriteOff(writeOff)),
     store.putTotals({ ...noTotals, received: tokens.length }),
     store.putRestoration({ restoredAt: now, auditors: [settings.auditor, ...formerAuditors] }),
   ]

@@ -6,7 +6,7 @@ import type { WriteOp } from '../../node/storage/database.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from './entries.ts'
+import { type BanksWord, type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from './entries.ts'
 import {
   changesOf,
   type OwnToken,
@@ -17,7 +17,7 @@ import {
   totalsAfter,
   type WalletEvent,
 } from './rules.ts'
-import type { Restoration, WalletStore, WriteOff } from './store.ts'
+import type { Restoration, WalletStore } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
 /** Returns the name of the bank that issued some tokens, which are all of one. */
@@ -126,7 +126,7 @@ export class WalletBook {
   }
 
   /** Names the keys that may answer for a bank. Call it before asking: one of them may be revoked meanwhile (U9). */
-  wordOf(bank: string): Pick<WriteOff, 'bank' | 'revoked'> {
+  wordOf(bank: string): BanksWord {
     return { bank, revoked: this.#home.members.revokedCount('bank', bank) }
   }
 

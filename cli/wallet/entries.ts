@@ -1,10 +1,12 @@
-// The entries of a wallet's journal as JSON, in its store, in backups, and for commands.
+// The entries of a wallet's journal and its write-offs as JSON, in its store, in backups, and for commands.
 
+import type { LooseToken } from '../../node/ledger/form.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { ErrorCode } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type Authorization, type Receipt, type SignedStatement, statementToJson } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
+import type { TokenGroup } from '../../proto/token.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
 import type { Members } from '../shared/members.ts'
@@ -190,4 +192,54 @@ export function historyView(entry: Entry, members: Members): Record<string, unkn
     serialText(members, group.bank, group.publication, index),
   )
   return { ...entryView(entry), serials }
+}
+
+/** Whose answer something rests on. */
+export interface BanksWord {
+  readonly bank: string
+  /** How many of the bank's certificates were known to be revoked before it was asked. */
+  readonly revoked: number
+}
+
+/** Tokens that ended on nothing but a bank's word (U9). */
+export interface WriteOff extends BanksWord {
+  readonly tokens: readonly LooseToken[]
+  /** If they belong in a return: its time, in milliseconds since 1970. */
+  readonly returnedAt?: number
+  /** If they were unchecked: the auditors in whose queues they may wait. */
+  readonly auditors?: readonly string[]
+}
+
+/** Leaves out the groups, which a store and a backup have anyway. */
+export const writeOffToJson = ({ tokens, ...rest }: WriteOff): Record<string, unknown> => ({
+  ...rest,
+  tokens: tokens.map(({ group: { bank, publication }, index, signature }) => ({
+    bank,
+    publication,
+    index,
+    signature: toHex(signature),
+  })),
+})
+
+/** Reads what `writeOffToJson` returned. Throws the given code. */
+export function writeOffFromJson(
+  value: unknown,
+  groupOf: (bank: Digest, publication: number) => TokenGroup | undefined,
+  code: ErrorCode,
+): WriteOff {
+  const most = Number.MAX_SAFE_INTEGER
+  const fields = new FieldReader(value, 'write-off', code)
+  const tokens = fields.array('tokens', most).map(each => {
+    const token = new FieldReader(each, 'write-off: token', code)
+    const group = groupOf(token.hex('bank', 32), token.integer('publication', 1, most))
+    return {
+      group: group ?? token.fail('publication', 'one that the wallet knows'),
+      index: token.integer('index', 0, 0xffff_ffff),
+      signature: bytesOfHex(token.hex('signature', 64)),
+    }
+  })
+  const state = fields.has('returnedAt')
+    ? { returnedAt: fields.integer('returnedAt', 0, most) }
+    : { auditors: fields.array('auditors', most).map(String) }
+  return { bank: fields.text('bank'), revoked: fields.integer('revoked', 0, most), tokens, ...state }
 }

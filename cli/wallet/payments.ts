@@ -194,7 +194,7 @@ export class Payments {
   /**
    * Takes back the tokens of a claim if its auditor has lost the approval or never given it, and rejects the payment (U4).
    * An inquiry would have an auditor with an old store deny a sale that may have been delivered. So one is made only if a
-   * thief may have signed the approval, and the vendor says that it has no such sale.
+   * thief may have signed the approval, and the vendor says that it has delivered nothing.
    */
   async regain(entry: PaymentEntry, isUnsold: boolean): Promise<PaymentEntry> {
     const { digest, payment } = entry

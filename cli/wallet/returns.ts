@@ -88,9 +88,20 @@ export async function endPayment(context: WalletContext, entry: PaymentEntry): P
   const { home, book } = context
   const { digest, payment } = entry
   const canAsk = !home.members.hasEnded('bank', book.bankOf(entry))
+  const word = book.wordOf(book.bankOf(entry))
   if (canAsk && (await usedOf(context, payment.tokens)).size === payment.tokens.length) {
     const claim: PaymentEntry = { ...entry, state: 'claim' }
-    await book.note(claim, { type: 'spend', to: digest, tokens: payment.tokens })
+    const { tokens, auditor } = payment
+    // what would have become of them below
+    const otherwise =
+      book.surenessOf(entry.time) === 'free'
+        ? { returnedAt: Date.now() }
+        : { auditors: [...book.auditorsToAsk, auditor] }
+    await book.note(
+      claim,
+      { type: 'spend', to: digest, tokens },
+      book.store.putWriteOff({ ...word, tokens, ...otherwise }),
+    )
     return claim
   }
   const ended: PaymentEntry = { ...entry, state: 'declined' }

@@ -21,7 +21,7 @@
 // U8 A wallet spends and returns only tokens of the bank that it names now. Those of a former one stay as they are.
 //    What is open with a former one is finished there.
 // U9 The bank's word may be a thief's. So after each revocation of one of its keys, it is asked again about the tokens
-//    that its word has ended (U5, U6). Those that are not used arrive again, in the state that they had.
+//    that its word has ended (U4 to U6). Those that are not used arrive again: unchecked, or on their way back.
 
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
@@ -78,7 +78,7 @@ export interface TokenChange {
   readonly state: TokenState | undefined
 }
 
-/** Total numbers of tokens received and gone. */
+/** Total numbers of tokens received and gone. One that arrives again (U4, U9) counts again. */
 export interface Totals {
   readonly received: number
   readonly spent: number

@@ -1,4 +1,6 @@
 // A thief answers in the place of a wallet's bank or auditor. After the revocation, the user gets everything back.
+
+import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { until } from '../../node/testing/waiting.ts'
@@ -7,10 +9,11 @@ import { signStatement, statementToJson } from '../../proto/statements.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import type { Returned } from '../bank/returns.ts'
 import { rekey } from '../testing/auditor.ts'
-import { revoke } from '../testing/bank.ts'
+import { endMember, revoke } from '../testing/bank.ts'
 import { run } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { Counterparties } from './counterparties.ts'
+import { backUp, restoreWallet } from './operations.ts'
 import type { Wallet } from './wallet.ts'
 
 let world: PartyWorld
@@ -33,6 +36,18 @@ afterEach(async () => {
 async function reopen(): Promise<void> {
   await wallet.close()
   wallet = await world.openWallet(wallet.home.dir)
+}
+
+const cutOffVendor = () =>
+  vi.spyOn(Counterparties.prototype, 'vendor').mockRejectedValueOnce(new MupibError('unreachable', 'no way'))
+
+/** Pledges all tokens to a payment that never reaches its vendor, and lets its deadline pass. */
+async function losePayment() {
+  const { till } = await world.till('kiosk')
+  cutOffVendor()
+  const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 10n, deadlineMs: 1 })
+  await pause(5)
+  return { entry, till }
 }
 
 describe('with the key of the bank', () => {
@@ -101,6 +116,44 @@ describe('with the key of the bank', () => {
     },
   )
 
+  it('confirms a return before a backup: the restored wallet sends it again', async () => {
+    confirmReturns(10)
+    await wallet.returnTokens()
+    const [file, folder] = [path.join(world.net.dir, 'backup.json'), path.join(world.net.dir, 'restored')]
+    await backUp(wallet, file, undefined)
+    await restoreWallet(file, folder, world.net.dir, undefined)
+    await replaceKey()
+    await (await world.openWallet(folder)).recover()
+    expect(world.moneyOf(wallet)).toBe(10n)
+  })
+
+  it('confirms the last return of a user who then changes the bank', async () => {
+    confirmReturns(10)
+    await wallet.returnTokens()
+    await wallet.close()
+    await world.addBank('other')
+    await world.replaceBankKey()
+    await (await world.wallet('alice', 0, { bank: 'other' })).recover()
+    expect(world.moneyOf(wallet)).toBe(10n)
+  })
+
+  it('calls the tokens of a payment used whose auditor was removed: they go back', async () => {
+    await losePayment()
+    endMember(world.net, 'auditor')
+    await until(() => world.bank.home.members.hasEnded('auditor', 'auditor'))
+    await reopen()
+    callUsed(10)
+    expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'claim' } }])
+    await replaceKey()
+    await wallet.recover()
+    expect(world.moneyOf(wallet)).toBe(10n)
+  })
+
+  it('cannot have an order placed by listing it as the rest of another', async () => {
+    vi.spyOn(world.bank, 'ordersOf').mockResolvedValue([{ order: 'ab'.repeat(16), count: 11, publication: 1 }] as never)
+    expect((await wallet.recover(true)).outcomes).toEqual([])
+  })
+
   it('steals the next key too: the bank is asked once after each revocation', async () => {
     await restoreLongAgo()
     callUsed(10)
@@ -167,19 +220,31 @@ describe('with the key of the bank', () => {
 })
 
 describe('with the key of the auditor', () => {
-  const cutOffVendor = () =>
-    vi.spyOn(Counterparties.prototype, 'vendor').mockRejectedValueOnce(new MupibError('unreachable', 'no way'))
   const recovered = async () => (await wallet.recover()).outcomes.map(({ entry }) => entry)
 
-  it.each([0, 7])('approves a payment that no vendor has, in block %i: its tokens come back', async block => {
-    await world.till('kiosk')
-    cutOffVendor()
-    const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 10n, deadlineMs: 1 })
-    await pause(5)
+  function forgeApproval(payload: string, block: number): void {
     const { network, fingerprint: signer, key } = auditor.home
-    const heading = { kind: 'authorization', network, signer, payload: entry.digest, time: Date.now() } as const
+    const heading = { kind: 'authorization', network, signer, payload, time: Date.now() } as const
     const authorization = statementToJson(signStatement({ ...heading, answer: 'approved', reason: '', block }, key))
     vi.spyOn(Counterparties.prototype, 'auditor').mockResolvedValueOnce({ authorization })
+  }
+
+  it('approves a payment that its vendor has refused: its tokens come back', async () => {
+    const { entry, till } = await losePayment()
+    const { network, fingerprint: signer, key } = till.home
+    const heading = { kind: 'receipt', network, signer, payload: entry.digest, time: Date.now() } as const
+    const receipt = statementToJson(signStatement({ ...heading, outcome: 'refused', item: 'newspaper' }, key))
+    vi.spyOn(Counterparties.prototype, 'vendor').mockResolvedValue({ receipt })
+    forgeApproval(entry.digest, 0)
+    expect(await recovered()).toMatchObject([{ state: 'claim' }])
+    await world.restartAuditor(() => rekey(world, auditor.home))
+    await reopen()
+    expect(await recovered()).toMatchObject([{ state: 'declined' }])
+  })
+
+  it.each([0, 7])('approves a payment that no vendor has, in block %i: its tokens come back', async block => {
+    const { entry } = await losePayment()
+    forgeApproval(entry.digest, block)
     await recovered()
     expect(await recovered(), 'before the revocation').toMatchObject([{ state: 'claim' }])
     await world.restartAuditor(() => rekey(world, auditor.home))

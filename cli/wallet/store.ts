@@ -1,15 +1,24 @@
 // A wallet's store: its tokens, the proofs of their publications, and a journal of its actions. Every change is one
 // synced write.
-import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database, WriteOp } from '../../node/storage/database.ts'
-import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
+import { Reader, toHex, Writer } from '../../proto/bytes.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { signatureBytes } from '../../proto/keys.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import { groupFromJson, groupToJson } from '../shared/payment.ts'
 import { decodeJson, drop, encodeJson, listRows, put } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
-import { type Entry, entryFromJson, entryToJson, isOpenEntry, type Withdrawal } from './entries.ts'
+import {
+  type BanksWord,
+  type Entry,
+  entryFromJson,
+  entryToJson,
+  isOpenEntry,
+  type Withdrawal,
+  type WriteOff,
+  writeOffFromJson,
+  writeOffToJson,
+} from './entries.ts'
 import { noTotals, type OwnToken, type TokenChange, type TokenState, type Totals } from './rules.ts'
 
 /** When a wallet was restored, in milliseconds since 1970. */
@@ -26,22 +35,6 @@ export interface KeptGroup {
   readonly proof: unknown
   /** First and last index of the tokens of each withdrawal. */
   readonly ranges: readonly (readonly [first: number, last: number])[]
-}
-
-/** Tokens that ended on nothing but a bank's word (U9). */
-export interface WriteOff {
-  readonly bank: string
-  /** How many of the bank's certificates were known to be revoked before it was asked. */
-  readonly revoked: number
-  readonly tokens: readonly LooseToken[]
-  /** If they were in a return: its time, in milliseconds since 1970. */
-  readonly returnedAt?: number
-  /** If they were unchecked: the auditors in whose queues they may wait. */
-  readonly auditors?: readonly string[]
-}
-
-type WriteOffRow = Omit<WriteOff, 'tokens'> & {
-  readonly tokens: readonly (readonly [issuer: Digest, publication: number, index: number, signature: string])[]
 }
 
 function writeOffKey({ bank, revoked, tokens: [first] }: WriteOff): Uint8Array {
@@ -128,32 +121,20 @@ export class WalletStore {
 
   /** Stores nothing if there are no tokens. */
   putWriteOff(writeOff: WriteOff): WriteOp[] {
-    const tokens = writeOff.tokens.map(({ group, index, signature }) => [
-      group.bank,
-      group.publication,
-      index,
-      toHex(signature),
-    ])
-    return tokens.length === 0 ? [] : [put(writeOffKey(writeOff), encodeJson({ ...writeOff, tokens }))]
+    return writeOff.tokens.length === 0 ? [] : [put(writeOffKey(writeOff), encodeJson(writeOffToJson(writeOff)))]
   }
 
   dropWriteOff(writeOff: WriteOff): WriteOp {
     return drop(writeOffKey(writeOff))
   }
 
-  /** Returns what ended on a bank's word while fewer than `revoked` of its certificates were known to be revoked. */
-  writeOffs(bank: string, revoked: number): Promise<WriteOff[]> {
-    const startOf = (count: number) => writeOffKey({ bank, revoked: count, tokens: [] })
+  /** Returns all write-offs, or those of a bank from before so many revocations. */
+  writeOffs(before?: BanksWord): Promise<WriteOff[]> {
+    const range = before
+      ? { gte: writeOffKey({ ...before, revoked: 0, tokens: [] }), lt: writeOffKey({ ...before, tokens: [] }) }
+      : actorRange(actorPrefixes.writeOff)
     const groupOf = this.#groupReader()
-    return listRows(this.#database, { gte: startOf(0), lt: startOf(revoked) }, (_, row) => {
-      const kept = decodeJson<WriteOffRow>(row)
-      const tokens = kept.tokens.map(([issuer, publication, index, signature]) => ({
-        group: groupOf(issuer, publication),
-        index,
-        signature: bytesOfHex(signature),
-      }))
-      return { ...kept, tokens }
-    })
+    return listRows(this.#database, range, (_, row) => writeOffFromJson(decodeJson(row), groupOf, 'store_corrupt'))
   }
 
   putTotals(totals: Totals): WriteOp {

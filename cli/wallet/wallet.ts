@@ -237,7 +237,7 @@ export class Wallet {
     const asked = await this.#once(entry, () => this.#payments.askVendor(entry, false))
     const hasEnded = this.home.members.hasEnded('auditor', entry.payment.auditor)
     if (asked.entry.state === 'claim' && !hasEnded) {
-      const isUnsold = asked.problem?.code === 'not_found'
+      const isUnsold = asked.problem?.code === 'not_found' || asked.entry.receipt?.statement.outcome === 'refused'
       const ruled = await this.#once(asked.entry, () => this.#payments.regain(asked.entry, isUnsold))
       return ruled.entry.state === 'claim' ? { ...ruled, problem: asked.problem ?? ruled.problem } : ruled
     }

@@ -1,19 +1,24 @@
 // Asks the bank again about tokens that ended on its word, once one of its keys is revoked: a thief may have answered (U9).
 import { bytesEqual } from '../../proto/bytes.ts'
-import { sendParts } from '../shared/parts.ts'
+import { partsOf, sendParts } from '../shared/parts.ts'
+import type { WriteOff } from './entries.ts'
 import { statesAt } from './restored.ts'
 import { signReturn } from './returns.ts'
-import type { WriteOff } from './store.ts'
 import type { WalletContext } from './wallet.ts'
 
-/** Puts back the tokens that the wallet's bank does not know as used. Throws what asking it throws. */
+/** Puts back the tokens that their banks do not know as used. Throws what asking one throws, after all were asked. */
 export async function reviewWriteOffs(context: WalletContext): Promise<void> {
-  const { home, book } = context
-  const { bank } = home.own
-  const revoked = home.members.revokedCount('bank', bank)
-  if (revoked === 0 || home.members.hasEnded('bank', bank)) return
-  const due = (await book.store.writeOffs(bank, revoked)).map(writeOff => [writeOff])
-  await sendParts(due, ([writeOff]) => review(context, writeOff!, revoked))
+  // also former ones: a return is the last thing that a user does at a bank
+  const banks = context.home.members.all('bank').filter(({ hasEnded }) => !hasEnded)
+  for (const ended of await Promise.allSettled(banks.map(({ name }) => reviewAt(context, name))))
+    if (ended.status === 'rejected') throw ended.reason
+}
+
+async function reviewAt(context: WalletContext, bank: string): Promise<void> {
+  const { revoked } = context.book.wordOf(bank)
+  if (revoked === 0) return
+  const due = await context.book.store.writeOffs({ bank, revoked })
+  await sendParts(partsOf(due, 1), ([writeOff]) => review(context, writeOff!, revoked))
 }
 
 async function review(context: WalletContext, writeOff: WriteOff, revoked: number): Promise<void> {
@@ -30,7 +35,7 @@ async function review(context: WalletContext, writeOff: WriteOff, revoked: numbe
   const renewed = [dropped, ...store.putWriteOff({ ...writeOff, revoked, tokens: used })]
   if (unused.length === 0) return store.write(renewed)
   if (returnedAt === undefined) return book.recheck(unused, auditors, renewed)
-  // The same bytes, because the ledger may have this return: in a second one, a duplicate would be charged again.
+  // the same bytes, in case the bank has this return after all
   const entry = signReturn(home, book.nextNumber(), tokens, returnedAt)
   const arrival = { type: 'receive', tokens, as: 'unchecked' } as const
   await book.note(entry, [arrival, { type: 'return', to: entry.digest, tokens }], [dropped])
