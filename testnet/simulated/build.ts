@@ -134,6 +134,21 @@ function freshBuild(name: string): string | undefined {
   }
 }
 
+/** Removes builds of sources that have changed, 10 MB each. Another process may be about to load one of the last hour. */
+function removeStaleBuilds(): void {
+  const files = fs
+    .readdirSync(outdir)
+    .filter(name => /^[0-9a-f]{16}\./.test(name))
+    .map(name => path.join(outdir, name))
+  const fresh = files.flatMap(file => {
+    const built = freshBuild(path.basename(file, '.json'))
+    return built ? [file, built] : []
+  })
+  const isOld = (file: string): boolean =>
+    (fs.statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? Date.now()) < Date.now() - 3_600_000
+  for (const file of files) if (!fresh.includes(file) && isOld(file)) fs.rmSync(file, { force: true })
+}
+
 /**
  * Builds a module for a simulated world, with bugs planted if there are patches. Returns the URL of the file that was built, for `import`.
  * Throws if a patch does not fit its source.
@@ -165,6 +180,7 @@ export async function buildSimulated(entry: string, patches: readonly Patch[] = 
   const { contents } = outputFiles[0]!
   const file = publish(`${hashOf(contents)}.mjs`, contents)
   publish(`${name}.json`, JSON.stringify({ file, stamps }))
+  removeStaleBuilds()
   return pathToFileURL(file).href
 }
 
