@@ -52,5 +52,11 @@ export function openAddressBook(
     timer = setTimeout(read, settleMs)
   })
   watcher.on('error', onError)
+  try {
+    // no event tells of a change since the first reading
+    peers = readPeers(file)
+  } catch {
+    timer = setTimeout(read, settleMs)
+  }
   return book
 }
