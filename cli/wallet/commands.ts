@@ -27,11 +27,17 @@ const withWallet = async (
   { user }: UserOptions,
   work: (wallet: Wallet) => Promise<void>,
 ): Promise<void> =>
-  (await operationsModule()).withWallet(output.dir, user, wallet => {
+  (await operationsModule()).withWallet(output.dir, user, async wallet => {
     const { book } = wallet
     const hint = () =>
       book.openEntries.length > 0 || book.hasFailed ? 'mupib user recover finishes what is open' : undefined
-    return underWay(output, hint, () => work(wallet))
+    await underWay(output, hint, () => work(wallet))
+    // the work is done, and must not seem to have failed
+    const robbed = await (await import('./write-offs.ts')).bankToAskAgain(wallet).catch(() => undefined)
+    if (robbed)
+      output.progress(
+        output.advise(`a key of ${robbed} was revoked: mupib user recover checks what it had told this wallet`),
+      )
   })
 
 /** Formats an entry as JSON, with the problem that stopped it, if any. */

@@ -154,6 +154,20 @@ describe('with the key of the bank', () => {
     expect((await wallet.recover(true)).outcomes).toEqual([])
   })
 
+  it('commands remind the user to recover, until that is done', async () => {
+    await wallet.returnTokens()
+    await wallet.close()
+    const notesOf = async (command: string): Promise<string> => {
+      const written = vi.spyOn(process.stderr, 'write').mockClear().mockReturnValue(true)
+      await run('user', command, '--dir', wallet.home.dir)
+      return written.mock.calls.join()
+    }
+    expect(await notesOf('balance')).not.toContain('revoked')
+    await world.replaceBankKey()
+    expect(await notesOf('balance')).toContain('a key of bank was revoked')
+    expect(await notesOf('recover')).not.toContain('revoked')
+  })
+
   it('steals the next key too: the bank is asked once after each revocation', async () => {
     await restoreLongAgo()
     callUsed(10)

@@ -129,12 +129,14 @@ export class WalletStore {
   }
 
   /** Returns all write-offs, or those of a bank from before so many revocations. */
-  writeOffs(before?: BanksWord): Promise<WriteOff[]> {
+  writeOffs(before?: BanksWord, limit = Number.POSITIVE_INFINITY): Promise<WriteOff[]> {
     const range = before
       ? { gte: writeOffKey({ ...before, revoked: 0, tokens: [] }), lt: writeOffKey({ ...before, tokens: [] }) }
       : actorRange(actorPrefixes.writeOff)
     const groupOf = this.#groupReader()
-    return listRows(this.#database, range, (_, row) => writeOffFromJson(decodeJson(row), groupOf, 'store_corrupt'))
+    return listRows(this.#database, { ...range, limit }, (_, row) =>
+      writeOffFromJson(decodeJson(row), groupOf, 'store_corrupt'),
+    )
   }
 
   putTotals(totals: Totals): WriteOp {

@@ -1,22 +1,33 @@
 // Asks the bank again about tokens that ended on its word, once one of its keys is revoked: a thief may have answered (U9).
 import { bytesEqual } from '../../proto/bytes.ts'
 import { partsOf, sendParts } from '../shared/parts.ts'
-import type { WriteOff } from './entries.ts'
+import type { BanksWord, WriteOff } from './entries.ts'
 import { statesAt } from './restored.ts'
 import { signReturn } from './returns.ts'
 import type { WalletContext } from './wallet.ts'
 
+/** Includes former banks: a return is the last thing that a user does there. */
+const robbedBanks = ({ home, book }: Pick<WalletContext, 'home' | 'book'>): BanksWord[] =>
+  home.members
+    .all('bank')
+    .filter(({ hasEnded }) => !hasEnded)
+    .map(({ name }) => book.wordOf(name))
+    .filter(({ revoked }) => revoked > 0)
+
+/** Returns the name of a bank that has yet to be asked again, if there is one. */
+export async function bankToAskAgain(context: Pick<WalletContext, 'home' | 'book'>): Promise<string | undefined> {
+  for (const word of robbedBanks(context))
+    if ((await context.book.store.writeOffs(word, 1)).length > 0) return word.bank
+  return undefined
+}
+
 /** Puts back the tokens that their banks do not know as used. Throws what asking one throws, after all were asked. */
 export async function reviewWriteOffs(context: WalletContext): Promise<void> {
-  // also former ones: a return is the last thing that a user does at a bank
-  const banks = context.home.members.all('bank').filter(({ hasEnded }) => !hasEnded)
-  for (const ended of await Promise.allSettled(banks.map(({ name }) => reviewAt(context, name))))
+  for (const ended of await Promise.allSettled(robbedBanks(context).map(word => reviewAt(context, word))))
     if (ended.status === 'rejected') throw ended.reason
 }
 
-async function reviewAt(context: WalletContext, bank: string): Promise<void> {
-  const { revoked } = context.book.wordOf(bank)
-  if (revoked === 0) return
+async function reviewAt(context: WalletContext, { bank, revoked }: BanksWord): Promise<void> {
   const due = await context.book.store.writeOffs({ bank, revoked })
   await sendParts(partsOf(due, 1), ([writeOff]) => review(context, writeOff!, revoked))
 }
