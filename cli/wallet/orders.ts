@@ -138,10 +138,9 @@ export class Orders {
       if (arrived > 0 || filled?.some(by => by === publication || publication === 0)) continue
       // whoever saw an order that the bank has refused or forgotten can send it again, so that one says nothing about the store
       const isReplayed = namedAt > 0 && (filled !== undefined || book.store.wasRefused(order))
-      if (filled && !isReplayed) continue
       // the name of a recovered order no longer tells when it was made
       const isNewer = isRecovered || namedAt > (book.restoration?.restoredAt ?? 0)
-      if (isNewer && !isReplayed) await book.doubt(Date.now())
+      if (isNewer && !isReplayed && !filled) await book.doubt(Date.now())
       const time = isReplayed ? namedAt : book.restoration?.restoredAt
       if (time === undefined) continue
       await reopen(order, count, time)

@@ -221,6 +221,18 @@ describe('with the key of the bank', () => {
     expect((await wallet.recover(true)).outcomes).toEqual([])
   })
 
+  it('answers an order that the wallet has not named with the tokens of another: both arrive', async () => {
+    await wallet.returnTokens()
+    const order = { holder: wallet.home.key.publicKey, count: 5 }
+    const [first, second] = [await world.bank.issueFinal(order), await world.bank.issueFinal(order)]
+    await restoreLongAgo()
+    vi.spyOn(world.bank, 'ordersOf').mockResolvedValueOnce([{ ...first, count: 5 }] as never)
+    vi.spyOn(world.bank, 'issueFinal').mockResolvedValueOnce(second)
+    await wallet.recover()
+    await wallet.recover()
+    expect(wallet.balance()).toMatchObject({ tokens: 10, open: 0 })
+  })
+
   it('a question that fails is reported and kept, and holds up no other', async () => {
     confirmReturns(5)
     await wallet.returnTokens(5)
