@@ -466,11 +466,22 @@ describe('money', () => {
     const log = vi.fn()
     const auditor = await Auditor.open({ home: openAuditorHome(world.home({ withholding: 0 })), log })
     const results = [{ state: 'redeemed', amount: '9'.repeat(100_000) }]
-    vi.spyOn(world.bank, 'redeem').mockResolvedValue({ results, balance: 0n, startedAt: 0 } as never)
+    vi.spyOn(world.bank, 'redeem').mockResolvedValue({ results, balance: 0n, startedAt: 1 } as never)
     const user = await world.user(2)
     await world.buy(auditor, user, user.tokens)
     await auditor.flush().finally(() => auditor.close())
     expect(log).toHaveBeenCalledWith(expect.objectContaining({ kind: 'redemption_differs', amount: '9'.repeat(20) }))
+  })
+
+  it('stays due at a bank that names no start, and so would not be asked again after a theft', async () => {
+    await started()
+    const auditor = await open()
+    const results = [{ state: 'redeemed', amount: 2n }]
+    vi.spyOn(world.bank, 'redeem').mockResolvedValue({ results, balance: 0n, startedAt: 0 } as never)
+    const user = await world.user(2)
+    await world.buy(auditor, user, user.tokens)
+    await auditor.flush()
+    expect(auditor.outbox.openRedemptions()).toHaveLength(1)
   })
 
   it('stays due at a bank whose replies are malformed', async () => {

@@ -59,7 +59,8 @@ export class Repeats {
     // a thief's reply may still wait for its turn after the revocation, and must not count as the first one since
     const revoked = this.#context.home.members.revokedCount('bank', peer.name)
     const fields = fieldsOf(await signedCall(this.#caller, peer, 'POST', path, body))
-    const startedAt = fields.integer('startedAt', 0, countTextMax)
+    // 0 would not be stored, and a bank without a start is not asked again after a revocation
+    const startedAt = fields.integer('startedAt', 1, countTextMax)
     const results = fields.array('results', Number.MAX_SAFE_INTEGER)
     if (results.includes(null)) fields.fail('results', 'a list of objects')
     return { startedAt, expected, revoked, results: results as readonly Result[] }
