@@ -129,6 +129,8 @@ const statementText = ({ account, rows }: StatementOfJson): string =>
   `${account.role} ${account.name}, balance ${account.balance}\n${table(rows, rowColumns, 'nothing moved')}`
 
 function booksText({ entries, accounts, own, stolen, check, outstandingTokens }: BooksJson): string {
+  // a bank of an earlier version may still be running
+  const first = stolen?.publications[0]
   const head = pairs([
     ['entries', entries],
     ['accounts', `${accounts.count}, holding ${accounts.total}`],
@@ -136,8 +138,8 @@ function booksText({ entries, accounts, own, stolen, check, outstandingTokens }:
     ['owed for tokens', own.tokens],
     ['expired', own.expired],
     ['in escrow', own.escrow],
-    ...(stolen.count > 0
-      ? [['issued by thieves', `${stolen.amount}, counted as cash that never came in`] as const]
+    ...(first
+      ? [['issued by thieves', `${stolen.amount}, from publication ${first} on; counted as cash`] as const]
       : []),
     ['sum of all', check.sum],
     ['check', check.holds ? 'the journal gives these balances' : check.faults.join('; ')],

@@ -207,7 +207,11 @@ it('also if the bank has another key by then', async () => {
   expect([balance(alice), await faults()]).toEqual([24n, [unpaid(2)]])
   revoke(net, stolenKey)
   await restart(copy)
-  expect([balance(alice), await faults(), (await bank.books()).stolen]).toEqual([24n, [], { count: 1, amount: 20n }])
+  expect([balance(alice), await faults(), (await bank.books()).stolen]).toEqual([
+    24n,
+    [],
+    { publications: [2], amount: 20n },
+  ])
   rekey({})
   await restart(copy)
   expect(await faults(), 'only the operator knows which are stolen').toEqual([unpaid(2)])

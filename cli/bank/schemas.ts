@@ -104,7 +104,7 @@ const books = object({
   accounts: object({ count, total: amount }),
   own: object({ cash: signedAmount, tokens: amount, expired: amount, escrow: amount }),
   openChannels: object({ count, amount }),
-  stolen: object({ count, amount }),
+  stolen: object({ publications: list(number), amount }),
   openOrders: object({ count, amount }),
   outstandingTokens: list(
     object({

@@ -57,7 +57,7 @@ export interface BooksReport {
   /** Paid, but not in a publication yet. */
   readonly openOrders: { readonly count: number; readonly amount: bigint }
   /** Publications that thieves of its keys have made, and the value of their tokens. `cash` includes it. */
-  readonly stolen: { readonly count: number; readonly amount: bigint }
+  readonly stolen: { readonly publications: readonly number[]; readonly amount: bigint }
   readonly outstandingTokens: readonly PublicationBooks[]
   readonly check: {
     /** Sum of all balances, which must be 0. */
@@ -147,11 +147,11 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
 
 /** Adds a fault for each publication that nobody has paid for. A known theft is none: it would hide new faults for ever. */
 async function checkUnclaimed(context: Context, faults: string[]): Promise<BooksReport['stolen']> {
-  const stolen = { count: 0, amount: 0n }
+  const stolen = { publications: [] as number[], amount: 0n }
   for (const publication of await context.tokens.unclaimed())
     if (isDisowned(context, publication)) {
       const { value, counts } = context.tokens.tokenUse(publication)!
-      stolen.count += 1
+      stolen.publications.push(publication)
       stolen.amount += value * BigInt(counts.issued)
     } else
       faults.push(
