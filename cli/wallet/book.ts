@@ -118,11 +118,10 @@ export class WalletBook {
     return free.length
   }
 
-  /** Lets tokens arrive again as unchecked, with the auditors that have to be asked about them. */
-  recheck(tokens: readonly LooseToken[], auditors: readonly string[], more: readonly WriteOp[]): Promise<void> {
+  /** Adds auditors to those that a restored wallet asks about unchecked tokens. The caller writes the result. */
+  alsoAsk(auditors: readonly string[]): WriteOp {
     this.#restoration = { ...this.#restoration!, auditors: [...new Set([...this.auditorsToAsk, ...auditors])] }
-    const noted = this.store.putRestoration(this.#restoration)
-    return this.apply({ type: 'receive', tokens, as: 'unchecked' }, [noted, ...more])
+    return this.store.putRestoration(this.#restoration)
   }
 
   /** Names the keys that may answer for a bank. Call it before asking: one of them may be revoked meanwhile (U9). */
@@ -149,16 +148,16 @@ export class WalletBook {
     return [...this.#open.values()].sort((a, b) => a.number - b.number)
   }
 
-  /** Returns payments whose auditor has ended without a final answer, and may have used tokens that are still here (U4). */
+  /** Returns payments whose auditor has ended without a final answer, and may have used tokens that are still here (U4) or may come back (U9). */
   async strandedPayments(): Promise<PaymentEntry[]> {
     // their tokens show in memory before the entry is on disk
     await this.written()
+    const matters = (token: LooseToken) => this.#tokens.has(tokenName(token)) || token.group.expiry > Date.now()
     const found: PaymentEntry[] = []
     for await (const entry of this.store.newest(Number.POSITIVE_INFINITY)) {
       if (entry.kind !== 'payment' || entry.state !== 'declined') continue
       const answer = entry.authorization?.statement.answer ?? 'pending'
-      if (answer === 'pending' && entry.payment.tokens.some(token => this.#tokens.has(tokenName(token))))
-        found.push(entry)
+      if (answer === 'pending' && entry.payment.tokens.some(matters)) found.push(entry)
     }
     return found
   }

@@ -31,14 +31,20 @@ const withWallet = async (
     const { book } = wallet
     const hint = () =>
       book.openEntries.length > 0 || book.hasFailed ? 'mupib user recover finishes what is open' : undefined
-    await underWay(output, hint, () => work(wallet))
-    // the work is done, and must not seem to have failed
-    const robbed = await (await import('./write-offs.ts')).bankToAskAgain(wallet).catch(() => undefined)
-    if (robbed)
-      output.progress(
-        output.advise(`a key of ${robbed} was revoked: mupib user recover checks what it had told this wallet`),
-      )
+    try {
+      await underWay(output, hint, () => work(wallet))
+    } finally {
+      const robbed = await robbedBankOf(wallet)
+      if (robbed)
+        output.progress(
+          output.advise(`a key of ${robbed} was revoked: mupib user recover checks what it had told this wallet`),
+        )
+    }
   })
+
+/** Never throws, because work that is done must not seem to have failed. */
+const robbedBankOf = (wallet: Wallet): Promise<string | undefined> =>
+  import('./write-offs.ts').then(({ bankToAskAgain }) => bankToAskAgain(wallet)).catch(() => undefined)
 
 /** Formats an entry as JSON, with the problem that stopped it, if any. */
 async function outcomeJson({ entry, problem, isRefused }: Outcome): Promise<Record<string, unknown>> {
@@ -185,9 +191,15 @@ const outcomeTable = (rows: readonly Record<string, unknown>[], ifEmpty = 'nothi
 const holdsMoney = (open: Entry): boolean => open.kind !== 'payment' || open.state === 'open'
 
 /** Says where money is left in a wallet that has returned all that it could; empty if none is. */
-function moneyLeftIn({ book }: Wallet): string {
+async function moneyLeftIn(wallet: Wallet): Promise<string> {
+  const { book } = wallet
   if (book.openEntries.some(holdsMoney) || book.tokensIn('unchecked').length > 0)
     return '\nmoney is left in what is open or unchecked: mupib user recover'
+  if (await robbedBankOf(wallet)) return '\nmoney may be left in what a revoked key has confirmed: mupib user recover'
+  return moneyAtFormerBank(wallet)
+}
+
+function moneyAtFormerBank({ book }: Wallet): string {
   const other = book.formerBankWithMoney()
   return other ? `\nmoney is left in tokens of ${other}: name that bank in config.json, and repeat this` : ''
 }
@@ -214,7 +226,7 @@ function addReturn(user: Command): void {
           : wallet.returnTokens(options.count, options.anyway))
         const rows = await Promise.all(outcomes.map(outcomeJson))
         // whoever empties a wallet before its key is revoked must not take this for done
-        const note = options.all ? moneyLeftIn(wallet) : ''
+        const note = options.all ? await moneyLeftIn(wallet) : ''
         output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free') + note)
         const problem = outcomes.find(outcome => outcome.problem)?.problem
         const { isShortReturn } = await entriesModule()
@@ -238,11 +250,8 @@ function addRecover(user: Command): void {
         const { outcomes, problem } = await wallet.recover(true)
         const rows = await Promise.all(outcomes.map(outcomeJson))
         const result = { entries: rows, balance: wallet.balance(), ...(problem ? { problem: problem.toJSON() } : {}) }
-        output.result(
-          result,
-          () =>
-            `${outcomeTable(rows, 'nothing is open')}${problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''}`,
-        )
+        const trouble = problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''
+        output.result(result, () => outcomeTable(rows, 'nothing is open') + trouble + moneyAtFormerBank(wallet))
         const { isShortReturn } = await entriesModule()
         const hasFailed = ({ entry, problem }: Outcome) =>
           entry.kind === 'payment' ? holdsMoney(entry) : problem || (entry.kind === 'return' && isShortReturn(entry))

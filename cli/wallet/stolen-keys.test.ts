@@ -12,6 +12,7 @@ import { rekey } from '../testing/auditor.ts'
 import { endMember, revoke } from '../testing/bank.ts'
 import { run } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
+import { backupText, readBackup } from './backup.ts'
 import { Counterparties } from './counterparties.ts'
 import { backUp, restoreWallet } from './operations.ts'
 import type { Wallet } from './wallet.ts'
@@ -53,6 +54,12 @@ async function losePayment() {
 describe('with the key of the bank', () => {
   async function replaceKey(keyName?: string): Promise<void> {
     await world.replaceBankKey(keyName)
+    await reopen()
+  }
+
+  async function removeAuditor(): Promise<void> {
+    endMember(world.net, 'auditor')
+    await until(() => world.bank.home.members.hasEnded('auditor', 'auditor'))
     await reopen()
   }
 
@@ -139,14 +146,23 @@ describe('with the key of the bank', () => {
 
   it('calls the tokens of a payment used whose auditor was removed: they go back', async () => {
     await losePayment()
-    endMember(world.net, 'auditor')
-    await until(() => world.bank.home.members.hasEnded('auditor', 'auditor'))
-    await reopen()
+    await removeAuditor()
     callUsed(10)
     expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'claim' } }])
     await replaceKey()
     await wallet.recover()
-    expect(world.moneyOf(wallet)).toBe(10n)
+    expect([world.moneyOf(wallet), wallet.book.openEntries]).toEqual([10n, []])
+  })
+
+  it('cannot make a backup forget that a removed auditor may have used tokens', async () => {
+    const { entry } = await losePayment()
+    await removeAuditor()
+    await wallet.book.doubt(Date.now())
+    await wallet.recover()
+    callUsed(10)
+    await wallet.returnUnchecked()
+    const backup = readBackup(JSON.parse(await backupText(wallet)))
+    expect(backup).toMatchObject({ tokens: [], entries: [{ digest: entry.digest, state: 'declined' }] })
   })
 
   it('cannot have an order placed by listing it as the rest of another', async () => {
@@ -165,6 +181,8 @@ describe('with the key of the bank', () => {
     expect(await notesOf('balance')).not.toContain('revoked')
     await world.replaceBankKey()
     expect(await notesOf('balance')).toContain('a key of bank was revoked')
+    expect(await notesOf('return'), 'also if they fail').toContain('a key of bank was revoked')
+    expect((await run('user', 'return', '--all', '--dir', wallet.home.dir)).exitCode).toBe(1)
     expect(await notesOf('recover')).not.toContain('revoked')
   })
 
@@ -184,7 +202,7 @@ describe('with the key of the bank', () => {
 
   it('cannot have tokens freed without the former auditor in whose queue they may wait', async () => {
     await restoreLongAgo()
-    await wallet.book.recheck([], ['former'], [])
+    await wallet.book.store.write([wallet.book.alsoAsk(['former'])])
     callUsed(10)
     await wallet.returnUnchecked()
     // with nothing in doubt, this forgets former auditors

@@ -1,9 +1,11 @@
 // Asks the bank again about tokens that ended on its word, once one of its keys is revoked: a thief may have answered (U9).
+import type { LooseToken } from '../../node/ledger/form.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { partsOf, sendParts } from '../shared/parts.ts'
-import type { BanksWord, WriteOff } from './entries.ts'
+import type { BanksWord, PaymentEntry, WriteOff } from './entries.ts'
 import { statesAt } from './restored.ts'
 import { signReturn } from './returns.ts'
+import { tokenName } from './rules.ts'
 import type { WalletContext } from './wallet.ts'
 
 /** Includes former banks: a return is the last thing that a user does there. */
@@ -45,9 +47,24 @@ async function review(context: WalletContext, writeOff: WriteOff, revoked: numbe
   // the next key can be stolen too
   const renewed = [dropped, ...store.putWriteOff({ ...writeOff, revoked, tokens: used })]
   if (unused.length === 0) return store.write(renewed)
-  if (returnedAt === undefined) return book.recheck(unused, auditors, renewed)
+  const voided = claimsOn(context, unused[0]!).map(claim => ({ ...claim, state: 'declined' }) as const)
+  const arrival = { type: 'receive', as: 'unchecked' } as const
+  if (returnedAt === undefined)
+    return book.note(voided, { ...arrival, tokens: unused }, [book.alsoAsk(auditors), ...renewed])
   // the same bytes, in case the bank has this return after all
   const entry = signReturn(home, book.nextNumber(), tokens, returnedAt)
-  const arrival = { type: 'receive', tokens, as: 'unchecked' } as const
-  await book.note(entry, [arrival, { type: 'return', to: entry.digest, tokens }], [dropped])
+  await book.note(
+    [...voided, entry],
+    [
+      { ...arrival, tokens },
+      { type: 'return', to: entry.digest, tokens },
+    ],
+    [dropped],
+  )
 }
+
+/** Returns the payments that became claims because the bank called this token used (`endPayment`). */
+const claimsOn = ({ book }: WalletContext, token: LooseToken): PaymentEntry[] =>
+  book.openEntries
+    .filter(entry => entry.kind === 'payment')
+    .filter(({ payment }) => payment.tokens.some(each => tokenName(each) === tokenName(token)))
