@@ -89,7 +89,7 @@ it.each<ClientMessage>([
   { type: 'queryRecord', digest: zeroDigest },
   { type: 'follow', fromHeight: 1, kinds: ['return'] },
 ])('has a client rest whose requests took more than its share of the time, and nobody else: $type', async costly => {
-  vi.useFakeTimers({ toFake: ['performance'] })
+  vi.useFakeTimers({ toFake: ['performance', 'setTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   const toil = (): never => {
     vi.advanceTimersByTime(networkLimits.requestChargeMs)
@@ -109,7 +109,10 @@ it.each<ClientMessage>([
   await mallory(1, costly)
   // a follower's turn comes after that of its request
   await ports.inbox.run('nobody', () => {})
-  await Promise.all([mallory(2, cheap), mallory(3, cheap), bob(1, cheap)])
+  const resting = Promise.all([mallory(2, cheap), mallory(3, cheap)])
+  await bob(1, cheap)
+  vi.runOnlyPendingTimers()
+  await resting
   expect(served).toEqual(['mallory 1', 'bob 1', 'mallory 2', 'mallory 3'])
 })
 
