@@ -55,6 +55,15 @@ async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[
   return tills
 }
 
+/** Returns how far ahead an auditor may have dated its recovery. It declines payments until then (docs/security.md). */
+function recoveryAheadMs({ manifest: { faults } }: RealRun, auditor: string): number {
+  if (!faults.some(fault => isLossOf(auditor, fault))) return 0
+  const jumps = faults.flatMap(fault =>
+    fault.action === 'clockJump' && fault.nodes.includes(auditor) ? [fault.by] : [],
+  )
+  return jumps.reduce((sum, by) => sum + Math.max(0, by), 0)
+}
+
 /** Has every honest user buy once more, and every till sell. Returns what fails: declining everything leaves nothing open. */
 async function failedLastPurchases(run: RealRun): Promise<string[]> {
   const { field, purchases, manifest } = run
@@ -65,6 +74,8 @@ async function failedLastPurchases(run: RealRun): Promise<string[]> {
       ![home.own.bank, home.own.auditor].some(one => field.revoked.has(one)),
   )
   if (users.length === 0 || tills.length === 0) return []
+  const aheadMs = Math.max(...users.map(({ wallet }) => recoveryAheadMs(run, wallet.home.own.auditor)))
+  if (aheadMs > 0) await pause(aheadMs, run.signal)
   const turns = new TurnOfEach<Shopper>()
   const buying = Array.from({ length: Math.max(users.length, tills.length) }, (_, at) => {
     const user = users[at % users.length]!
