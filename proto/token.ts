@@ -1,6 +1,6 @@
 // Tokens (eq. 1 of the first paper) and payments with them (eq. 2), as the ledger sees them. Tokens issued together
 // share a group; each token adds its index and the bank's signature.
-import { bytesOfHex, type Reader, Writer } from './bytes.ts'
+import { bytesEqual, bytesOfHex, type Reader, Writer } from './bytes.ts'
 import { type Digest, digestOf, domainPrefix, hashParts, sha256, sha256Hex, sha256Latin1 } from './hash.ts'
 import { type SigningKey, sign, signatureBytes, verify } from './keys.ts'
 import { limits } from './limits.ts'
@@ -108,6 +108,11 @@ export class TokenHasher {
   hash(index: number, signature: Uint8Array): Uint8Array {
     this.#fill(index, signature)
     return sha256(this.#buffer)
+  }
+
+  /** Returns whether a publication's hashes, 32 bytes each, have that of a token at its index. */
+  isIn(hashes: Uint8Array, index: number, signature: Uint8Array): boolean {
+    return bytesEqual(this.hash(index, signature), hashes.subarray(index * 32, index * 32 + 32))
   }
 
   /** Returns the hash of a token in a record's bytes as `sha256Latin1` does. */

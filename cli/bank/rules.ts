@@ -145,8 +145,7 @@ export function checkUnspent(
       group = token.group
     }
     const serial = `${group.publication}-${index}`
-    const hash = published?.hashes.subarray(index * 32, index * 32 + 32)
-    if (!published || !hash || !bytesEqual(hash, hasher.hash(index, signature)))
+    if (!published || !hasher.isIn(published.hashes, index, signature))
       throw new MupibError('not_found', `this bank issued no such token ${serial}`, { field: 'tokens' })
     if (unusableOf(published.use, [index]) !== undefined)
       throw new MupibError('conflict', `token ${serial} was spent or returned before`, { field: 'tokens' })

@@ -64,9 +64,7 @@ export function checkWithdrawn(
   hasher.group(digest)
   const isPublished =
     (['value', 'issuedAt', 'payBy', 'expiry'] as const).every(term => group[term] === published[term]) &&
-    read.every(({ index, signature }) =>
-      bytesEqual(hasher.hash(index, signature), published.hashes.subarray(index * 32, index * 32 + 32)),
-    )
+    read.every(({ index, signature }) => hasher.isIn(published.hashes, index, signature))
   if (!isPublished) fail('they are not what the bank has published')
   return { publication: group.publication, group, proof, publishedAt, tokens: read.map(token => ({ ...token, group })) }
 }
