@@ -120,6 +120,8 @@ export class Intake {
       return this.#turnAway('forged_holder_signature', digest, presented, vendor)
     if (!lost?.approval) this.#checkNew(payment)
     if (lost && !lost.approval) this.#checkAskedAgain(presented)
+    // with an answer in the store, the bank's transfer would no longer reveal an old copy
+    if (lost?.isDoubted && payment.time > this.#context.store.recoveredAt()) this.#checkUnanswered(payment)
     // a revoked certificate may have been issued in error, and must not block the keys that it claims to replace
     if (!this.#context.home.members.isDead(user.facts.fingerprint)) this.#parts.queues.introduce(user)
     if (lost) this.#lost.take(digest, lost, presented, this.#keptOf(presented, vendor), vendor)

@@ -122,15 +122,16 @@ export class LostPayments {
     const approval = ownStatement(this.#context.home, 'authorization', shown?.authorization, digest)
     if (approval?.statement.answer === 'approved')
       return { approval, isOpen: !known && !isBelated(approval.statement, payment) && this.#isUsable(payment) }
-    if (!known && payment.time > this.#context.store.recoveredAt()) return undefined
     const isDoubted = this.#showsRetiredApproval(digest, payment, shown?.authorization)
+    // a thief can go on approving after the recovery, for a till that has not heard of the revocation
+    if (!known && payment.time > this.#context.store.recoveredAt() && !isDoubted) return undefined
     return !known || isDoubted ? { approval: undefined, isOpen: false, isDoubted } : undefined
   }
 
   /** Returns whether a vendor shows, for the first time, an approval that would hold if its key did. */
   #showsRetiredApproval(digest: Digest, payment: PresentedPayment, shown: unknown): boolean {
     const { home } = this.#context
-    if (!this.#parts.doubted.isNew(digest) || staticRefusal(payment, home)) return false
+    if (shown === undefined || !this.#parts.doubted.isNew(digest) || staticRefusal(payment, home)) return false
     return ownStatement(home, 'authorization', shown, digest, { mayBeRetired: true })?.statement.answer === 'approved'
   }
 
