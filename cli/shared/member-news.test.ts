@@ -10,7 +10,7 @@ import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
 import { PartyWorld } from '../testing/party-world.ts'
-import { Auditors } from '../vendor/auditors.ts'
+import { LostSales } from '../vendor/lost-sales.ts'
 import { LostTransfers } from '../vendor/lost-transfers.ts'
 import { backUp, restoreWallet } from '../wallet/operations.ts'
 import { identityOf } from './actor-home.ts'
@@ -103,9 +103,10 @@ describe('news of members', () => {
     const auditor = await world.scriptedAuditor()
     await world.till('kiosk')
     const begun: number[] = []
-    const spy = vi.spyOn(Auditors.prototype, 'bringBack').mockImplementation(async () => {
+    const spy = vi.spyOn(LostSales.prototype, 'bring').mockImplementation(async () => {
       if (begun.push(performance.now()) === 1) await new Promise(resolve => setTimeout(resolve, 300))
       else spy.mockRestore()
+      return { at: 0, since: 0 }
     })
     let recoveredAt = 0
     Object.defineProperty(auditor, 'members', { get: () => ({ recoveredAt: ++recoveredAt }) })
@@ -116,7 +117,7 @@ describe('news of members', () => {
   it.each([1.5, 10 ** 15])('has a till believe no loss at %d, which it could not send back', async recoveredAt => {
     const auditor = await world.scriptedAuditor()
     await world.till('kiosk')
-    const bringBack = vi.spyOn(Auditors.prototype, 'bringBack')
+    const bringBack = vi.spyOn(LostSales.prototype, 'bring')
     onTestFinished(() => bringBack.mockRestore())
     const told = vi.fn(() => ({ recoveredAt }))
     Object.defineProperty(auditor, 'members', { get: told })

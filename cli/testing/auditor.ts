@@ -171,8 +171,13 @@ export class AuditorWorld extends BankWorld {
 }
 
 /** Revokes an auditor's key and gives it another. */
-export async function rekey(world: BankWorld, { dir, fingerprint }: AuditorHome, revokes = true): Promise<AuditorHome> {
-  const seed = seedOfName('next key')
+export async function rekey(
+  world: BankWorld,
+  { dir, fingerprint }: AuditorHome,
+  revokes = true,
+  keyName = 'next key',
+): Promise<AuditorHome> {
+  const seed = seedOfName(keyName)
   const { certificate } = await identify(world.net, 'auditor', 'auditor', signingKeyFromSeed(seed))
   if (revokes) revoke(world.net, fingerprint)
   admit(world.net, certificate)
