@@ -286,6 +286,14 @@ describe('with the key of the auditor', () => {
     expect(await recovered()).toMatchObject([{ state: 'declined' }])
   })
 
+  it('approves a payment before a recovery: the user is told when to ask again', async () => {
+    forgeApproval((await losePayment()).entry.digest, 0)
+    await recovered()
+    await world.restartAuditor(() => rekey(world, auditor.home), true)
+    await reopen()
+    expect((await wallet.recover()).outcomes[0]!.problem?.hint).toContain('ask again after')
+  })
+
   it.each([0, 7])('approves a payment that no vendor has, in block %i: its tokens come back', async block => {
     const { entry } = await losePayment()
     forgeApproval(entry.digest, block)

@@ -239,7 +239,9 @@ export class Wallet {
     if (asked.entry.state === 'claim' && !hasEnded) {
       const isUnsold = asked.problem?.code === 'not_found' || asked.entry.receipt?.statement.outcome === 'refused'
       const ruled = await this.#once(asked.entry, () => this.#payments.regain(asked.entry, isUnsold))
-      return ruled.entry.state === 'claim' ? { ...ruled, problem: asked.problem ?? ruled.problem } : ruled
+      // the user has to hear that a later attempt can bring the tokens back
+      if (ruled.entry.state !== 'claim' || ruled.problem?.code === 'too_early') return ruled
+      return { ...ruled, problem: asked.problem ?? ruled.problem }
     }
     if (asked.entry.state !== 'open') return asked
     if (hasEnded)
