@@ -258,7 +258,8 @@ async function heal(run: RealRun): Promise<void> {
   for (const name of field.validators) field.launchAs(name, undefined)
   // a bank finds out only with its next record; the end of the run may break this off
   field.onBehind = name => void bringBack(run, name).catch(unlessBug)
-  await Promise.all(field.parties.map(name => bringBack(run, name)))
+  // a robbed one comes back with its new key; a start with the revoked one would take half a minute to fail
+  await Promise.all(field.parties.filter(name => !field.robbed.has(name)).map(name => bringBack(run, name)))
 }
 
 async function conduct(run: RealRun, breaking: FaultPhase): Promise<void> {
