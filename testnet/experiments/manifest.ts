@@ -64,6 +64,9 @@ export const floodsBy = {
 /** A thief's block holds a payment before the auditor's does, an earlier one, one without its signature, or made-up tokens. */
 export const thiefTricks = ['ahead', 'again', 'unsigned', 'madeUp'] as const
 
+/** A thief answers a request with an error, with the reply to an earlier one, with a made-up yes, or with a made-up no. */
+export const thiefLies = ['refuse', 'repeat', 'confirm', 'deny'] as const
+
 /** What is broken, by name; exactly one in each fault. */
 const actions = {
   // network
@@ -142,11 +145,14 @@ const actions = {
   /** A thief signs token blocks with an auditor's key, or publications with a bank's. When the fault ends, the key is revoked and replaced. */
   stealKey: z.strictObject({
     member: z.enum(['bank', 'bank-2', 'auditor', 'auditor-2']),
+    /** With none, the thief of a bank publishes nothing. */
     tricks: z.array(z.enum(thiefTricks)).default([...thiefTricks]),
     /** A vendor brings an auditor approvals and transfers that the thief has signed. */
     accomplice: z.boolean().default(false),
     /** The thief makes payments look approved, and a user takes them to an honest till after the revocation. */
     bait: z.boolean().default(false),
+    /** The thief gets the calls to the member, and answers some of them itself. */
+    lies: z.array(z.enum(thiefLies)).default([]),
   }),
   /** The party names the other bank, and its own one again when the fault ends. */
   changeBank: z.strictObject({
@@ -409,3 +415,7 @@ export const changesCertificate = (faults: readonly Fault[], party: string): boo
 /** Returns whether a fault gives a party an old or an empty store. */
 export const isLossOf = (party: string, fault: Fault): boolean =>
   (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
+
+/** Returns whether a fault lets a thief answer in a member's place. */
+export const isImpostorOf = (name: string, fault: Fault): boolean =>
+  fault.action === 'stealKey' && fault.member === name && fault.lies.length > 0

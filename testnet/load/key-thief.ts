@@ -92,6 +92,7 @@ async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletSho
 
 /** Publishes single tokens that nobody has paid for, and that nobody spends. */
 async function publish(thief: GenesisClient, theft: KeyTheft, { members, timing }: Genesis): Promise<void> {
+  if (theft.tricks.length === 0) return
   const { tokenValue: value } = members.find(({ name }) => name === thief.name)!
   const publishOne = async (): Promise<void> => {
     const { number, digest: previous } = await thief.ledger.sequenceHead('publication')

@@ -84,6 +84,15 @@ export class WalletShopper extends Shopper {
     return this.#recoverWhile(() => this.#restarting !== undefined || (!!this.wallet.restoration && isUnsure()))
   }
 
+  /** Runs `user recover`, once more for the orders that a thief has misstated, and again while it is too early. */
+  async recoverFromTheft(): Promise<void> {
+    await this.restart()
+    const { wallet } = this
+    await wallet.recover(true)
+    this.#recovered = await wallet.recover(true)
+    await this.#recoverWhile(() => this.#recovered!.outcomes.some(({ problem }) => problem?.code === 'too_early'))
+  }
+
   #withWallet<T>(work: (wallet: Wallet) => Promise<T>): Promise<T> {
     return this.#restarting !== undefined ? this.#restarting.then(() => this.#withWallet(work)) : work(this.wallet)
   }

@@ -10,7 +10,7 @@ import { withOtherLoad } from './loads.ts'
 import { inSlowMotion, slowMotionFrom } from './slow-motion.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
 import { tightLimitsFrom } from './tight-limits.ts'
-import { keyAndStoreFrom, once, withKeyAndStoreLost, withTwists } from './twists.ts'
+import { impostorsFrom, keyAndStoreFrom, once, withImpostor, withKeyAndStoreLost, withTwists } from './twists.ts'
 
 const asText = (ms: number): string => `${ms}ms`
 
@@ -86,6 +86,7 @@ export function drawExperiment(seed: number): Manifest {
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
+  if (seed >= impostorsFrom) return withImpostor(seed, manifest)
   if (seed >= feignedLagFrom) return withFeignedLag(seed, manifest, heavy)
   if (seed >= spentBudgetsFrom) return withSpentBudgets(seed, manifest)
   if (seed >= keyAndStoreFrom) return withKeyAndStoreLost(seed, manifest)

@@ -71,6 +71,12 @@ test.for<Case>([
     faults: [{ for: '300ms', stealKey: { member: 'auditor', tricks: [], bait: true } }],
   },
   {
+    bug: 'thiefs-decline-final',
+    finding: /has delivered what was settled/,
+    faults: [{ stealKey: { member: 'auditor', tricks: [], lies: ['deny'] } }],
+    network: { paymentTime: '3s' },
+  },
+  {
     bug: 'receipt-of-new-key-refused',
     finding: /nobody tells user-\d what became of payment/,
     faults: [{ at: '100ms', admit: { member: 'vendor-1' } }],

@@ -7,6 +7,7 @@ import {
   type Fault,
   isLossOf,
   type Manifest,
+  thiefLies,
   thiefTricks,
 } from '../experiments/manifest.ts'
 
@@ -118,10 +119,18 @@ function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor
   const tricks = random.shuffle([...thiefTricks]).slice(random.below(thiefTricks.length))
   const accomplice = random.chance(0.6)
   // the auditor stops at the first block of a thief, and would take few claims
-  const isQuiet = accomplice && random.chance(0.6)
+  const isQuiet = accomplice && random.chance(0.6) && member === 'auditor'
   // a bank that loses the thief's transfers makes ordinary double spending of it
   const bait = mayBait && !others.some(isLossOfBank)
-  const theft: Fault = { ...when, action: 'stealKey', member, tricks: isQuiet ? [] : tricks, accomplice, bait }
+  const theft: Fault = {
+    ...when,
+    action: 'stealKey',
+    member,
+    tricks: isQuiet ? [] : tricks,
+    accomplice,
+    bait,
+    lies: [],
+  }
   return withTimeToRecover({ ...manifest, faults: [...others, theft] })
 }
 
@@ -147,6 +156,35 @@ export function withKeyAndStoreLost(seed: number, plain: Manifest): Manifest {
   const loss: Fault = { at, lasts: 300, every: undefined, action, nodes: ['auditor'], rejoin: true }
   // a start with the revoked key takes half a minute to fail, in which a busy load would use up the run's events
   return { ...rekeyed, load: { ...rekeyed.load, probes: 1 }, faults: [...rekeyed.faults, loss] }
+}
+
+/** From this seed on, schedules have `withImpostor` in place of the twists. */
+export const impostorsFrom = 9_000_000
+/** From this seed on, they have both. */
+const impostorsAndTwistsFrom = 9_500_000
+
+/** A thief answers in the place of the bank or the auditor. */
+export function withImpostor(seed: number, plain: Manifest): Manifest {
+  const random = new Random(seed).fork(97)
+  const twisted = seed < impostorsAndTwistsFrom ? plain : withOwnTwists(seed, plain)
+  const member = seed % 2 === 0 ? 'bank' : 'auditor'
+  const others = twisted.faults
+    // a recovery needs all members, with their keys
+    .filter(({ action }) => !['revoke', 'remove', 'stealKey'].includes(action))
+    // a wallet checks its tokens only at its present bank, and no rule protects a replaced key
+    .filter(fault => !('party' in fault && fault.party === 'users') && !changesCertificate([fault], 'user-1'))
+    // only a wallet's history tells which tokens were spent on a thief's approval, and a backup lacks it
+    .filter(({ action }) => action !== 'restoreWallets' || member === 'bank')
+  const robbed = withTheft(random, { ...twisted, faults: others }, member, false)
+  const lies = random.shuffle([...thiefLies]).slice(random.below(thiefLies.length))
+  // the owner stops at the first record of a thief, and nothing could be passed on to it
+  const quiet = random.chance(0.8) && { tricks: [], accomplice: false }
+  const faults = robbed.faults.map(fault => (fault.action === 'stealKey' ? { ...fault, lies, ...quiet } : fault))
+  // or wallets would hardly call the bank
+  const banking = member === 'bank' && !isSlowRun(plain) && { returns: 0.3, stock: 400 }
+  // what a thief has held up comes back only until it expires
+  const network = { ...robbed.network, tokenLife: undefined }
+  return { ...robbed, network, load: { ...robbed.load, ...banking }, faults }
 }
 
 /** Faults of the bank hit either of two, and most of the time somebody goes to and fro between them. */

@@ -110,6 +110,16 @@ export const lacksMember = (run: Run): boolean => revokedIn(run).some(name => /^
 export const stolenIn = ({ history }: Pick<Run, 'history'>): ReadonlySet<string> =>
   new Set(history.flatMap(event => (event.type === 'stolen' ? [event.record] : [])))
 
-/** Returns the payments whose doubted approvals an operator has paid. */
-export const doubtedIn = ({ history }: Pick<Run, 'history'>): ReadonlySet<string> =>
-  new Set(history.flatMap(event => (event.type === 'doubted' ? [event.payment] : [])))
+/** Returns the delivered payments whose tokens may go into no block: an operator has paid for them, or a thief may have approved them. */
+export function doubtedIn({ history }: Pick<Run, 'history'>): ReadonlySet<string> {
+  const liedAbout = liedAboutIn({ history })
+  const paid = history.filter(event => event.type === 'doubted')
+  const delivered = history
+    .filter(event => event.type === 'payment')
+    .filter(({ outcome, payment = '' }) => outcome === 'delivered' && liedAbout.has(payment))
+  return new Set([...paid, ...delivered].map(({ payment }) => payment!))
+}
+
+/** Returns the payments about which a thief has answered in an auditor's place. */
+export const liedAboutIn = ({ history }: Pick<Run, 'history'>): ReadonlySet<string> =>
+  new Set(history.flatMap(event => (event.type === 'lie' ? event.payments : [])))

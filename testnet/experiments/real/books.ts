@@ -146,11 +146,24 @@ async function issuedBy([bank, call]: readonly [string, Operator]): Promise<Bank
   return books.outstandingTokens.map(row => ({ ...row, bank, isUnpaid: unpaid.includes(row.publication) }))
 }
 
+/** What faults have put out of the books' reach. */
+interface Excused {
+  /** Parties. */
+  readonly revoked: ReadonlySet<string>
+  /** Payments whose tokens may be in no block. */
+  readonly doubted: ReadonlySet<string>
+  /** Payments that were only settled, or only delivered. */
+  readonly disputed: ReadonlySet<string>
+}
+
+/** How `reconcile` names such a payment. */
+const saleFault = /^payment (\w{64}): (\w+) here, (\w+) there$/
+
 /** Has an auditor hold its books against those of its banks and of the vendors. */
 async function accountsOf(
   market: Market,
   auditor: string,
-  revoked: ReadonlySet<string>,
+  { revoked, disputed }: Excused,
   signal: AbortSignal,
 ): Promise<MoneySeen['books']> {
   const { checks, unchecked, inFlight } = await reconcile(market, signal, auditor)
@@ -161,24 +174,26 @@ async function accountsOf(
   const forgotten = inFlight.transfers.count + inFlight.redemptions.count
   return [...checks, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
     ({ check, expected, found, faults }) => {
-      // `countMoney` looks at those
-      const fault = faults.find(text => !unpaidFault.test(text))
-      return { name: `${check} (${auditor})`, left: expected, right: found, fault }
+      const known = faults.filter(text => disputed.has(saleFault.exec(text)?.[1] ?? ''))
+      const less = (sum: string, side: 2 | 3): string =>
+        String(BigInt(sum) - sumOf(known.map(text => saleFault.exec(text)![side]!.replace('nothing', '0'))))
+      // `countMoney` looks at unpaid publications
+      const fault = faults.find(text => !unpaidFault.test(text) && !known.includes(text))
+      return { name: `${check} (${auditor})`, left: less(expected, 2), right: less(found, 3), fault }
     },
   )
 }
 
-/** Asks banks and auditors for their books. `doubted` are the payments that an operator has ruled on. Throws where one of them does not answer. */
+/** Asks banks and auditors for their books. Throws where one of them does not answer. */
 export async function readBooks(
   network: Market,
   { shoppers, honest }: Pick<PurchaseLoad, 'shoppers' | 'honest'>,
-  revoked: ReadonlySet<string>,
-  doubted: ReadonlySet<string>,
+  excused: Excused,
   signal: AbortSignal,
 ): Promise<Omit<BooksSeen, 'height'>> {
   const issued = (await Promise.all([...network.banks].map(issuedBy))).flat()
   const accounts = (
-    await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, revoked, signal)))
+    await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, excused, signal)))
   ).flat()
   const insurance = await Promise.all(
     [...network.auditors].map(async ([name, auditor]) => {
@@ -196,7 +211,7 @@ export async function readBooks(
   )
   const [filled, abandoned, buyers] = await Promise.all([
     filledOrders(network, shoppers, issued),
-    abandonedTokens(network, honest, doubted),
+    abandonedTokens(network, honest, excused.doubted),
     buyersOf(network, honest, issued),
   ])
   return { issued, filled, abandoned, buyers, accounts, insurance }

@@ -10,6 +10,7 @@ import { openLevelDatabase } from '../../../node/storage/level-database.ts'
 import { bytesEqual, bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
+import { liedAboutIn } from '../checkers/inquiry.ts'
 import { unitsOf } from './channel-load.ts'
 import type { RealRun } from './engine.ts'
 
@@ -80,7 +81,10 @@ export async function readPromises(run: RealRun, name: string): Promise<void> {
   if (!first) return
   const { network } = first.home
   const payments = (await Promise.all(wallets.map(shopper => shopper.payments()))).flat()
-  const own = payments.filter(({ vendor, payment }) => name === (kind === 'vendor' ? vendor.name : payment.auditor))
+  const liedAbout = liedAboutIn(recorder)
+  const own = payments
+    .filter(({ vendor, payment }) => name === (kind === 'vendor' ? vendor.name : payment.auditor))
+    .map(entry => (liedAbout.has(entry.digest) ? { ...entry, authorization: undefined } : entry))
   const lacking = await reading(field.storeOf(name), network, database => {
     const [till, auditor] = [new VendorStore(database, network), new PaymentStore(database)]
     return own.flatMap(entry => (kind === 'vendor' ? lackingAtTill(till, entry) : lackingAtAuditor(auditor, entry)))

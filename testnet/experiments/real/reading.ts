@@ -8,8 +8,10 @@ import { atMost } from '../../../cli/shared/timers.ts'
 import { pauses } from '../../../cli/vendor/retries.ts'
 import { codeOf } from '../../../node/faults.ts'
 import { TurnOfEach } from '../../../node/turn.ts'
+import { storeLost } from '../../../proto/statements.ts'
 import { Accomplice } from '../../load/accomplice.ts'
 import { tillName } from '../../load/channels/parties.ts'
+import { thiefsReason } from '../../load/impostor.ts'
 import type { Market } from '../../load/market.ts'
 import { answerDigest } from '../../load/probes.ts'
 import { flushingUntil } from '../../load/purchase-load.ts'
@@ -18,9 +20,9 @@ import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { jsonLines } from '../../network/logs.ts'
 import { forAll, holdsWithin, pause } from '../../shared/waiting.ts'
 import { isBankRevoked } from '../checkers/channels.ts'
-import { doubtedIn, stolenIn } from '../checkers/inquiry.ts'
+import { doubtedIn, liedAboutIn, stolenIn } from '../checkers/inquiry.ts'
 import type { HistoryEvent } from '../history.ts'
-import { changesCertificate, isLossOf } from '../manifest.ts'
+import { changesCertificate, isImpostorOf, isLossOf } from '../manifest.ts'
 import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
 import { drainChannels, readChannels } from './channel-load.ts'
 import type { RealRun } from './engine.ts'
@@ -85,8 +87,10 @@ async function failedLastPurchases(run: RealRun): Promise<string[]> {
     flushAll(marketOf(run), hopelessLimitMs),
   )
   if (!outcomes) return ['purchases after the faults get no answer']
+  // a thief's declines have users spend tokens twice; a search checks that they are charged for no more than those
+  const mayBeBlocked = liedAboutIn(run.recorder).size > 0
   return outcomes
-    .filter(({ result }) => result !== 'delivered')
+    .filter(({ result, reason }) => result !== 'delivered' && !(mayBeBlocked && reason === 'blocked'))
     .map(
       ({ purchase: { user, vendor }, result, reason }) =>
         `${user} cannot buy at ${vendor} any more: ${reason ?? result}`,
@@ -142,7 +146,8 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
 async function payDoubted(run: RealRun): Promise<void> {
   const { faults, load } = run.manifest
   for (const [name, auditor] of marketOf(run).auditors) {
-    if (!changesCertificate(faults, name) || !faults.some(fault => isLossOf(name, fault))) continue
+    if (!changesCertificate(faults, name) || !faults.some(fault => isLossOf(name, fault) || isImpostorOf(name, fault)))
+      continue
     const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
     const doubted = listed.filter(({ isBooked, vendor }) => !isBooked && vendor !== Accomplice.vendor)
     // they cannot be paid sooner
@@ -154,12 +159,24 @@ async function payDoubted(run: RealRun): Promise<void> {
   }
 }
 
+/** Returns the sales on which a thief's lie has left till and auditor at odds for good, if the till has told its vendor. */
+function disputedSales({ field, recorder }: RealRun): Set<string> {
+  const liedAbout = liedAboutIn(recorder)
+  const tills = liedAbout.size > 0 ? field.files.vendors : []
+  const isFinal = (reason: string): boolean => reason !== storeLost && reason !== thiefsReason
+  const told = tills
+    .flatMap(({ logFile }) => jsonLines<Record<'event' | 'payment' | 'reason', string>>(logFile))
+    .filter(({ event, reason }) => event === 'owed' || (event === 'approval_doubted' && isFinal(reason)))
+  return new Set(told.map(({ payment }) => payment).filter(payment => liedAbout.has(payment)))
+}
+
 /** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
 async function agreedBooks(run: RealRun): Promise<BooksSeen> {
   const { lost, purchases, signal } = run
   for (let attempt = 1; ; attempt++) {
     const height = run.observer.blocks.reduce((most, block) => Math.max(most, block.height), 0)
-    const all = await readBooks(marketOf(run), purchases, run.field.revoked, doubtedIn(run.recorder), signal)
+    const excused = { revoked: run.field.revoked, doubted: doubtedIn(run.recorder), disputed: disputedSales(run) }
+    const all = await readBooks(marketOf(run), purchases, excused, signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...lost].some(till => name.startsWith(`${till} has delivered`))
@@ -307,12 +324,16 @@ function writeFinals({ observer, recorder }: RealRun, chain: StoredChain | undef
   }
 }
 
-/** What a bank or an auditor logs only if somebody else broke the rules of the ledger or of the books. */
-const neverBetweenHonest: ReadonlySet<string | undefined> = new Set(['contradiction', 'redemption_differs'])
+/** Returns what a bank or an auditor logs only if somebody else broke the rules of the ledger or of the books. */
+function neverLoggedIn(history: readonly HistoryEvent[]): ReadonlySet<string | undefined> {
+  const isMisled = history.some(event => event.type === 'lie' && event.route === 'POST /redemptions')
+  return new Set(['contradiction', ...(isMisled ? [] : ['redemption_differs'])])
+}
 
 /** Fatal lines and bugs in the logs of honest processes. */
 function readLogs({ field, recorder, adversaries }: RealRun): void {
   const fatal = 60
+  const neverLogged = neverLoggedIn(recorder.history)
   const { redemptionMs } = openBankHome(field.files.dir).own
   for (const name of field.parties.filter(party => !adversaries.includes(party))) {
     for (const line of jsonLines(field.actor(name).logFile)) {
@@ -340,7 +361,7 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
         recorder.see({ type: 'bug', node: name, text: `its own proposal is invalid: ${reason}` })
       const isBug =
         event === 'bug' ||
-        neverBetweenHonest.has(event) ||
+        neverLogged.has(event) ||
         error?.code === 'bug' ||
         (level === fatal && (event === 'outcome_differs' || event === 'split'))
       if (!isBug) continue

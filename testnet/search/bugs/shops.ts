@@ -11,6 +11,16 @@ export const shopBugs: readonly PlantedBug[] = [
     change('cli/wallet/orders.ts', 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
   ),
   bug(
+    'thiefs-decline-final',
+    'a till never finds out that it was paid for a sale that a thief has declined',
+    change('cli/vendor/lost-sales.ts', 'else if (mayBeForged ||', 'else if ((mayBeForged && !BUG) ||'),
+  ),
+  bug(
+    'thiefs-refund-believed',
+    'a wallet does not ask again about tokens that a thief has ended in the name of the bank',
+    change('cli/wallet/write-offs.ts', '=> revoked > 0)', '=> revoked > 0 && !BUG)'),
+  ),
+  bug(
     'wallet-gives-up',
     'a wallet that has once failed to reach its auditor never pays again',
     change(

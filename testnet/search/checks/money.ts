@@ -1,6 +1,15 @@
 // Rules of money that follow from the expiries, trust and dispute windows of a run's records.
 import { limits } from '../../../proto/limits.ts'
-import { brief, counted, eventsOf, honestOf, Inquiry, phaseAt, stolenIn } from '../../experiments/checkers/inquiry.ts'
+import {
+  brief,
+  counted,
+  eventsOf,
+  honestOf,
+  Inquiry,
+  liedAboutIn,
+  phaseAt,
+  stolenIn,
+} from '../../experiments/checkers/inquiry.ts'
 import type { Checker, Run } from '../../experiments/history.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { thiefClient } from '../../load/thief.ts'
@@ -91,17 +100,20 @@ const waitingDecided: Checker = run => {
 }
 
 /**
- * Returns the most tokens of a user that a thief's blocks can have consumed after their payment was declined. No ledger
- * knows of a decline, so the user is charged or declined for spending those again (docs/security.md).
+ * Returns the most tokens of a user that were consumed although their payment was declined: by a thief's block, or after a
+ * thief's lie. No ledger knows of a decline, so the user is charged or declined for spending those again (docs/security.md).
  */
 function takenFrom(run: Run, user: string, key: string): number {
   const stolen = stolenIn(run)
+  const liedAbout = liedAboutIn(run)
   let [consumed, declined] = [0, 0]
   for (const record of eventsOf(run, 'record'))
     if (record.user === key && stolen.has(record.digest)) consumed += record.consumed?.length ?? 0
-  for (const payment of eventsOf(run, 'payment'))
-    if (payment.user === user && payment.outcome === 'declined' && payment.reason !== 'invalid_tokens')
-      declined += payment.tokens
+  for (const payment of eventsOf(run, 'payment')) {
+    if (payment.user !== user || payment.outcome !== 'declined' || payment.reason === 'invalid_tokens') continue
+    declined += payment.tokens
+    if (liedAbout.has(payment.payment ?? '')) consumed += payment.tokens
+  }
   return Math.min(consumed, declined)
 }
 
@@ -120,21 +132,26 @@ const honestNeverBlamed: Checker = run => {
   }
   const keys = new Map([...honest].map(([key, user]) => [user, key]))
   const payments = new Set<string>()
+  const lies = [...eventsOf(run, 'lie')]
+  const isLiedAbout = liedAboutIn(run).size > 0
   for (const { user, behaviour, reason, payment = '' } of eventsOf(run, 'payment')) {
     if (!keys.has(user) || behaviour !== 'honest') continue
     payments.add(payment)
     // a wallet cannot tell tokens that a thief has had consumed from those that a newer copy has spent
-    if ((reason === 'invalid_tokens' || reason === 'store_behind') && takenFrom(run, user, keys.get(user)!) > 0)
-      continue
-    if (reason === 'store_behind') inquiry.broken(`the wallet of ${user} takes its store for an old copy`)
+    const mayBeTaken = reason === 'invalid_tokens' || reason === 'store_behind' || (reason !== undefined && isLiedAbout)
+    if (mayBeTaken && takenFrom(run, user, keys.get(user)!) > 0) continue
+    const isMisled = lies.some(({ to, route }) => to === user && /tokens|returns/.test(route))
+    if (reason === 'store_behind' && !isMisled) inquiry.broken(`the wallet of ${user} takes its store for an old copy`)
     if (['invalid_tokens', 'blocked', 'block_invalid'].includes(reason ?? ''))
       inquiry.broken(`payment ${brief(payment)} of ${user} is declined: ${reason}`)
   }
   // a stolen payment is evidence against the thief
   const stolen = stolenIn(run)
-  const isRobbed = [...eventsOf(run, 'record')].some(
-    ({ signer, digest, block }) => signer === thiefClient || (block && stolen.has(digest)),
-  )
+  const isRobbed =
+    isLiedAbout ||
+    [...eventsOf(run, 'record')].some(
+      ({ signer, digest, block }) => signer === thiefClient || (block && stolen.has(digest)),
+    )
   for (const { auditor, kind, payment, faults } of eventsOf(run, 'finding')) {
     // and tokens that expired in its queue are evidence against the auditor
     const isOwnFault = faults?.every(reason => reason === 'expired')

@@ -5,11 +5,13 @@ import * as path from 'node:path'
 import type { FrozenTransfer } from '../../../../cli/auditor/frozen-transfers.ts'
 import * as authority from '../../../../cli/authority/authority.ts'
 import { readCertificateFile } from '../../../../cli/shared/actor-home.ts'
+import { atMost } from '../../../../cli/shared/timers.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { Accomplice } from '../../../load/accomplice.ts'
 import { Baiter } from '../../../load/baiter.ts'
 import { floodClient } from '../../../load/flood-records.ts'
+import { type Imposture, impersonate } from '../../../load/impostor.ts'
 import { useStolenKey } from '../../../load/key-thief.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
@@ -18,7 +20,7 @@ import { acceptAuditor } from '../../../network/vendors.ts'
 import { pause } from '../../../shared/waiting.ts'
 import type { Manifest } from '../../manifest.ts'
 import { bringBack } from '../healing.ts'
-import { type Begin, type FaultContext, nothingToEnd } from './fault.ts'
+import { type Begin, type FaultContext, nothingToEnd, Skipped } from './fault.ts'
 
 /** An operator waits until the faults are over, and a minute more. */
 const patienceMs = ({ phases }: Manifest): number => phases.faults + 60_000
@@ -164,8 +166,27 @@ async function cancelFrozen({ market, recorder }: FaultContext, name: string, ac
   recorder.see({ type: 'accomplice', user: accomplice.user, paid: String(paid), frozen: frozen.length })
 }
 
-export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, accomplice: hasAccomplice, bait }) => {
+/** Lies to honest users and to services. Cheats and probes would not ask again, so their tokens could not be counted. */
+function lie(context: FaultContext, theft: Pick<Imposture, 'owner' | 'lies' | 'random' | 'signal'>): Promise<void> {
+  const { field, purchases, recorder, manifest } = context
+  const { banks, auditors, vendors } = field.files
+  const services = [...banks, ...auditors, ...vendors].filter(({ name }) => name !== theft.owner.name)
+  const victims = new Map([
+    ...purchases.honest.map(({ home, name }) => [home.fingerprint, name] as const),
+    ...services.map(one => [readCertificateFile(one.certificateFile).facts.fingerprint, one.name] as const),
+  ])
+  field.lastSteps.push(async () => {
+    const recovered = Promise.all(purchases.honest.map(user => user.recoverFromTheft()))
+    if (!(await atMost(patienceMs(manifest), recovered)))
+      throw new MupibError('timeout', 'wallets still wait for the tokens that a thief has held up; lower paymentTime')
+  })
+  return impersonate({ ...theft, victims, see: seen => recorder.see(seen) })
+}
+
+export const stealKey: Begin<'stealKey'> = async (context, fault) => {
+  const { member, tricks, accomplice: hasAccomplice, bait, lies } = fault
   const { field, purchases, random, recorder, signal } = context
+  if (field.robbed.has(member)) throw new Skipped(`the stolen key of ${member} is not replaced yet`)
   const revoked = new AbortController()
   const onRecord = (record: string): void => recorder.see({ type: 'stolen', record })
   const owner = field.actor(member)
@@ -176,20 +197,23 @@ export const stealKey: Begin<'stealKey'> = async (context, { member, tricks, acc
   if (baiter) field.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
   const theft = { owner, users: purchases.honest, tricks, accomplice, baiter, random, onRecord }
   field.robbed.add(member)
-  const using = useStolenKey(field.files, { ...theft, signal: AbortSignal.any([signal, revoked.signal]) }).catch(
-    error => recorder.see({ type: 'bug', node: 'thief', text: String(error) }),
-  )
+  const ending = AbortSignal.any([signal, revoked.signal])
+  const noteBug = (error: unknown): void => recorder.see({ type: 'bug', node: 'thief', text: String(error) })
+  const using = useStolenKey(field.files, { ...theft, signal: ending }).catch(noteBug)
+  const lying = lies.length > 0 ? lie(context, { owner, lies, random, signal: ending }).catch(noteBug) : undefined
+  // an auditor may not notice a thief's transfers or answers by itself
+  const mustRecover = baiter !== undefined || lying !== undefined
   const end = async (): Promise<void> => {
     await revoke(context, { action: 'revoke', member })
     decide(context, member, 'admission', async asking => {
       revoked.abort()
       await using
-      // an auditor may not notice a thief's transfers by itself
-      if (baiter) field.launchAs(member, { options: ['--recover'] })
+      await lying
+      if (mustRecover) field.launchAs(member, { options: ['--recover'] })
       await replaceKey(context, asking, member)
       field.robbed.delete(member)
       await bringBack(context, member)
-      if (baiter && field.pid(member) !== undefined) field.launchAs(member, undefined)
+      if (mustRecover && field.pid(member) !== undefined) field.launchAs(member, undefined)
       return `${member} has another key`
     })
   }
