@@ -64,6 +64,7 @@ const certificateIn = (folder: string): string => path.join(folder, 'certificate
 
 export const revoke: Begin<'revoke'> = async (context, { member }) => {
   decide(context, member, 'revocation', async asking => {
+    if (context.field.revoked.has(member)) return `the certificate of ${member} is revoked already`
     // a name does not say which key is meant if there were several; the flooder has only one, and no folder
     const named = member === floodClient ? member : certificateIn(folderOf(context, member))
     const { height } = await authority.revoke(asking, named, 'experiment')
