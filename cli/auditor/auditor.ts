@@ -109,7 +109,7 @@ export class Auditor {
     await this.#parts.doubted.load()
     book.onChange((user, isLost) => (isLost ? queues.noteLost(user) : queues.noteTrust(user)))
     // a revocation may lower the W0 of users whose queue is in memory
-    const countRevoked = (): number => context.home.members.revokedCount('auditor', context.home.name)
+    const countRevoked = (): number => context.home.members.revokedCount(context.home.name)
     let revoked = countRevoked()
     this.members.onChange(() => {
       if (revoked === countRevoked()) return

@@ -126,7 +126,7 @@ export class Outbox implements Sender {
    */
   noteMembers(): void {
     for (const bank of this.#knownBanks()) {
-      const revoked = this.#context.home.members.revokedCount('bank', bank)
+      const revoked = this.#context.home.members.revokedCount(bank)
       const before = this.#asking.get(bank)
       if (before?.revoked === revoked) continue
       const asked = this.#untilAnswered(bank).catch(error => this.#context.stopOn(error))

@@ -57,7 +57,7 @@ export class Repeats {
   async order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
     const expected = this.#context.money.bankStart(peer.name) ?? 0
     // a thief's reply may still wait for its turn after the revocation, and must not count as the first one since
-    const revoked = this.#context.home.members.revokedCount('bank', peer.name)
+    const revoked = this.#context.home.members.revokedCount(peer.name)
     const fields = fieldsOf(await signedCall(this.#caller, peer, 'POST', path, body))
     // 0 would not be stored, and a bank without a start is not asked again after a revocation
     const startedAt = fields.integer('startedAt', 1, countTextMax)

@@ -59,7 +59,7 @@ export class TrustBook {
   #termsOf(user: string): TrustTerms {
     const { store, home } = this.#context
     const { terms = home.own.terms } = store.user(user) ?? {}
-    if (terms.w0 <= home.own.terms.w0 || home.members.revokedCount('auditor', home.name) === 0) return terms
+    if (terms.w0 <= home.own.terms.w0 || home.members.revokedCount(home.name) === 0) return terms
     // a thief's first block can name any, and may have been taken for a lost store's before the revocation
     const signer = store.block(user, 1)?.record.record.signer
     return signer !== undefined && home.members.isRevoked(signer) ? home.own.terms : terms

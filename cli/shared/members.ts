@@ -140,8 +140,8 @@ export class Members {
   }
 
   /** Returns how many certificates of a member were revoked. */
-  revokedCount(role: Role, name: string): number {
-    return this.find(role, name)?.certificates.filter(({ fingerprint }) => this.isRevoked(fingerprint)).length ?? 0
+  revokedCount(name: string): number {
+    return this.#members.get(name)?.certificates.filter(({ fingerprint }) => this.isRevoked(fingerprint)).length ?? 0
   }
 
   /** Returns whether a member may sign something new with this certificate. */

@@ -126,7 +126,7 @@ export class WalletBook {
 
   /** Names the keys that may answer for a bank. Call it before asking: one of them may be revoked meanwhile (U9). */
   wordOf(bank: string): BanksWord {
-    return { bank, revoked: this.#home.members.revokedCount('bank', bank) }
+    return { bank, revoked: this.#home.members.revokedCount(bank) }
   }
 
   /** Returns the usable tokens in a state as a new array, including those that are too old to pay with. */
