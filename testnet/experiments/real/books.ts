@@ -156,8 +156,11 @@ interface Excused {
   readonly disputed: ReadonlySet<string>
 }
 
-/** How `reconcile` names such a payment. */
-const saleFault = /^payment (\w{64}): (\w+) here, (\w+) there$/
+/** Returns the sale that a fault of `reconcile` is about, if any. Amounts in minor units. */
+function saleIn(fault: string): Record<'fault' | 'payment' | 'settled' | 'delivered', string>[] {
+  const found = /^payment (\w{64}): (\w+) here, (\w+) there$/.exec(fault.replaceAll('nothing', '0'))
+  return found ? [{ fault, payment: found[1]!, settled: found[2]!, delivered: found[3]! }] : []
+}
 
 /** Has an auditor hold its books against those of its banks and of the vendors. */
 async function accountsOf(
@@ -174,12 +177,12 @@ async function accountsOf(
   const forgotten = inFlight.transfers.count + inFlight.redemptions.count
   return [...checks, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
     ({ check, expected, found, faults }) => {
-      const known = faults.filter(text => disputed.has(saleFault.exec(text)?.[1] ?? ''))
-      const less = (sum: string, side: 2 | 3): string =>
-        String(BigInt(sum) - sumOf(known.map(text => saleFault.exec(text)![side]!.replace('nothing', '0'))))
+      const known = faults.flatMap(saleIn).filter(({ payment }) => disputed.has(payment))
+      const left = String(BigInt(expected) - sumOf(known.map(({ settled }) => settled)))
+      const right = String(BigInt(found) - sumOf(known.map(({ delivered }) => delivered)))
       // `countMoney` looks at unpaid publications
-      const fault = faults.find(text => !unpaidFault.test(text) && !known.includes(text))
-      return { name: `${check} (${auditor})`, left: less(expected, 2), right: less(found, 3), fault }
+      const fault = faults.find(text => !unpaidFault.test(text) && !known.some(sale => sale.fault === text))
+      return { name: `${check} (${auditor})`, left, right, fault }
     },
   )
 }
