@@ -59,7 +59,7 @@ function addOpen(channel: Command): void {
     .option('--unit <amount>', 'money of one payment, in minor units (default: what the vendor asks)')
     .addOption(new Option('--suite <name>', 'how signatures are locked').choices(suites).default('schnorr'))
     .addOption(
-      new Option('--expires <time>', 'when it ends by itself, in 5m at the earliest')
+      new Option('--expires <time>', 'when it ends by itself; vendors want more than 20s')
         .argParser(durationMs)
         .default(86_400_000, '24h'),
     )

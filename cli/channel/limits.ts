@@ -43,7 +43,7 @@ export const channelLimits = {
   expiryMarginMs: 10_000,
   /** Addresses of a vendor that a client tries; libp2p dials no more. */
   addresses: 25,
-  /** How long a wallet allows for the opening to be decided. */
+  /** How long a wallet allows for the opening to be decided; half its life, for a short channel. */
   openWithinMs: 300_000,
   /**
    * The longest dispute window that a wallet accepts without asking, because a vendor that vanishes locks the

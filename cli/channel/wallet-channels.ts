@@ -127,6 +127,11 @@ export class WalletChannels {
    * the errors of vendor, bank and ledger.
    */
   async open(options: OpeningOptions): Promise<ClientChannelShown> {
+    return this.begin(await this.draft(options))
+  }
+
+  /** Stores terms that fit the vendor's offer, and signs nothing. Throws `refused`, and what asking the vendor throws. */
+  async draft(options: OpeningOptions): Promise<Digest> {
     const { home } = this
     const vendor = await this.#parties.offer(options.vendor)
     const { name, url, publicKey } = vendor
@@ -134,7 +139,6 @@ export class WalletChannels {
     if (vendor.bank !== home.own.bank)
       throw new MupibError('refused', `${name} has its account at ${vendor.bank}, this wallet at ${home.own.bank}`)
     const now = Date.now()
-    const { openWithinMs } = channelLimits
     const drafted = {
       network: home.network,
       bank: home.members.current('bank', home.own.bank, now).fingerprint,
@@ -142,15 +146,20 @@ export class WalletChannels {
       suite: options.suite,
       unit: options.unit ?? offered.unit,
       paymentsMax: options.payments ?? Math.min(defaultPayments, offered.paymentsMax),
-      openBy: now + openWithinMs,
-      expiry: now + Math.max(options.expiresInMs, openWithinMs + 1),
+      openBy: now + Math.min(channelLimits.openWithinMs, Math.floor(options.expiresInMs / 2)),
+      expiry: now + options.expiresInMs,
       windowMs: options.windowMs ?? offered.windowMs,
     }
-    const { channel } = await draftChannel(this.store, drafted, home.key.publicKey, { name, url })
+    return (await draftChannel(this.store, drafted, home.key.publicKey, { name, url })).channel
+  }
+
+  /** Makes the first attempt to open a draft. Its errors say where the money is. */
+  async begin(channel: Digest): Promise<ClientChannelShown> {
+    const { terms, place } = this.#stored(channel)
     try {
       return await this.goOn(channel)
-        .catch(naming(toHex(home.key.publicKey), home.name))
-        .catch(naming(toHex(publicKey), name))
+        .catch(naming(toHex(terms.client), this.home.name))
+        .catch(naming(toHex(terms.vendor), place.name))
     } catch (error) {
       const { code, message, hint, fields } = toMupibError(error)
       if (!isOutcomeUnknown(code) && this.store.certified(channel)) throw this.#unserved(channel, error)

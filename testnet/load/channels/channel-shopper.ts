@@ -1,6 +1,6 @@
 // A user who pays a till through channels, one after the other, honestly or not. After a restart it continues.
 import { setTimeout as pause } from 'node:timers/promises'
-import { type ChannelClient, draftChannel } from '../../../cli/channel/client.ts'
+import type { ChannelClient } from '../../../cli/channel/client.ts'
 import { noItem, stepClient } from '../../../cli/channel/client-rules.ts'
 import { ChannelConnection } from '../../../cli/channel/connection.ts'
 import { channelLimits } from '../../../cli/channel/limits.ts'
@@ -11,21 +11,19 @@ import { signedCall } from '../../../cli/shared/http.ts'
 import { CertificateChecks } from '../../../cli/shared/identity.ts'
 import { aborted } from '../../../cli/shared/interrupt.ts'
 import { serviceNamed } from '../../../cli/shared/services.ts'
-import { bytesOfHex } from '../../../proto/bytes.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import type { Digest } from '../../../proto/hash.ts'
 import type { Seen } from '../../experiments/history.ts'
 import type { Manifest } from '../../experiments/manifest.ts'
 import type { ClientRule } from '../dishonest/behaviour.ts'
 import { dishonestClients, reopeningClients } from '../dishonest/index.ts'
+import { unlessBug } from '../shopper.ts'
 
 /** The instructions for a client. */
 export interface ChannelOrder {
   readonly load: NonNullable<Manifest['load']['channels']>
   /** The till, by its name in services.json. */
   readonly till: string
-  /** Its public key as hex. */
-  readonly tillKey: string
 }
 
 /** An observation of a client. */
@@ -36,7 +34,6 @@ export type ChannelSeen =
   | { readonly type: 'over' }
 
 const retryMs = 300
-const openWithinMs = 10_000
 /** Answers after which a claim is not carried again. */
 const neverTaken: readonly string[] = [
   'bad_proof',
@@ -72,41 +69,41 @@ export class ChannelShopper {
   async run(): Promise<void> {
     const { store } = this.#channels
     const known = await store.channels()
-    for (const channel of known) if (this.#isOpen(channel)) await this.#use(channel)
-    for (let begun = known.length; begun < this.#order.load.each; begun++) await this.#use(await this.#draft())
+    for (const channel of known) if (await this.#isOpen(channel)) await this.#use(channel, false)
+    for (let begun = known.length; begun < this.#order.load.each; begun++) {
+      const channel = await this.#draft()
+      if (channel) await this.#use(channel, true)
+    }
     this.#see({ type: 'over' })
   }
 
-  /** Returns false if a channel is settled or was not opened in time. */
-  #isOpen(channel: Digest): boolean {
-    const certified = this.#channels.store.certified(channel)
+  /** Returns false if a channel is settled or was not opened in time. Asks about a draft, as `channel show` does. */
+  async #isOpen(channel: Digest): Promise<boolean> {
+    const { store } = this.#channels
+    if (!store.certified(channel)) await this.#channels.ask(channel).catch(unlessBug)
+    const certified = store.certified(channel)
     return certified ? certified.status.state !== 'settled' : Date.now() < this.#channels.terms(channel).openBy
   }
 
-  async #use(channel: Digest): Promise<void> {
+  async #use(channel: Digest, isNew: boolean): Promise<void> {
     this.#signal.throwIfAborted()
-    if (await this.#opened(channel)) await this.#pay(channel)
+    if (await this.#opened(channel, isNew)) await this.#pay(channel)
   }
 
-  async #draft(): Promise<Digest> {
-    const { load, till, tillKey } = this.#order
-    const { home, store } = this.#channels
-    const now = Date.now()
-    const drafted = {
-      network: home.network,
-      bank: home.members.current('bank', home.own.bank, now).fingerprint,
-      vendor: bytesOfHex(tillKey),
-      suite: load.suite,
-      unit: BigInt(load.unit),
-      paymentsMax: load.payments,
-      openBy: now + openWithinMs,
-      expiry: now + load.lasts,
-      windowMs: load.window,
-    }
-    const { channel } = await draftChannel(store, drafted, home.key.publicKey, { name: till, url: '' })
+  /** Returns undefined if the till is at another bank, or a certificate is dead. */
+  async #draft(): Promise<Digest | undefined> {
+    const { load, till } = this.#order
+    const { suite, payments, lasts: expiresInMs, window: windowMs } = load
+    const wanted = { vendor: till, suite, unit: BigInt(load.unit), payments, expiresInMs, windowMs }
+    const channel = await this.#insist(
+      ['refused', 'certificate_dead'],
+      () => {},
+      () => this.#channels.draft(wanted),
+    )
+    if (!channel) return undefined
     const behaviours = { clientIs: load.client, tillIs: load.vendor, ahead: load.ahead }
     const terms = { unit: String(load.unit), paymentsMax: load.payments }
-    this.#see({ type: 'channel', channel, client: home.name, till, ...behaviours, ...terms })
+    this.#see({ type: 'channel', channel, client: this.#channels.home.name, till, ...behaviours, ...terms })
     return channel
   }
 
@@ -127,7 +124,8 @@ export class ChannelShopper {
     }
   }
 
-  async #opened(channel: Digest): Promise<boolean> {
+  async #opened(channel: Digest, isNew: boolean): Promise<boolean> {
+    let attempts = isNew ? 0 : 1
     const opened = await this.#insist(
       [...neverOpened, 'too_late', 'already_settled'],
       code => {
@@ -136,7 +134,7 @@ export class ChannelShopper {
           this.#denied(channel, code === 'channel_terms' ? this.#order.till : 'bank', code)
       },
       () =>
-        this.#channels.goOn(channel).catch(error => {
+        (attempts++ === 0 ? this.#channels.begin(channel) : this.#channels.goOn(channel)).catch(error => {
           // a revoked till will never serve it, but the channel is open and has to end
           const certified = this.#channels.store.certified(channel)
           const { code, fields } = toMupibError(error)

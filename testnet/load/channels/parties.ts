@@ -1,6 +1,4 @@
 // Creates the parties of channels in a local network: a till, and clients with money and instructions.
-import { readCertificateFile } from '../../../cli/shared/actor-home.ts'
-import { toHex } from '../../../proto/bytes.ts'
 import { lockSuites } from '../../../proto/channel/terms.ts'
 import { openAccounts } from '../../network/accounts.ts'
 import { type Actor, type NetworkFiles, writeJson } from '../../network/folders.ts'
@@ -47,11 +45,10 @@ export async function makeTill(network: NetworkFiles, till: Actor, load: Channel
   await openAccounts(network, [till])
 }
 
-/** Creates a client's folder, with money for all of its channels. The till must exist. */
+/** Creates a client's folder, with money for all of its channels. */
 export async function makeClient(network: NetworkFiles, client: Actor, till: Actor, load: ChannelRates): Promise<void> {
   const needed = BigInt(load.unit) * BigInt(load.payments) * BigInt(load.each)
   await openUser(openMarket(network), client.name, needed)
-  const tillKey = toHex(readCertificateFile(till.certificateFile).facts.publicKey)
-  const order: ChannelOrder = { load, till: till.name, tillKey }
+  const order: ChannelOrder = { load, till: till.name }
   writeJson(orderFileOf(client.folder), order)
 }
