@@ -70,17 +70,8 @@ export interface Listening {
 }
 
 const defaultPayments = 1_000
-/** Refusals after which nobody can ever open the channel, because neither bank nor vendor has signed it. */
-export const neverOpened: readonly ErrorCode[] = [
-  'insufficient_funds',
-  'blocked',
-  'too_many',
-  'no_account',
-  'wrong_role',
-  'channel_terms',
-  'bad_input',
-  'wrong_network',
-]
+/** A vendor's refusals to sign. Without its signature, nobody can open the channel. */
+const unsigned: readonly ErrorCode[] = ['channel_terms', 'wrong_role', 'wrong_network', 'bad_input']
 
 /** Returns whether a bank or an auditor has answered that the ledger does not have a channel. */
 export const isUnopened = (error: unknown): boolean => ['not_found', 'undecided'].includes(toMupibError(error).code)
@@ -157,13 +148,13 @@ export class WalletChannels {
   async begin(channel: Digest): Promise<ClientChannelShown> {
     const { terms, place } = this.#stored(channel)
     try {
-      return await this.goOn(channel)
+      return await this.goOn(channel, true)
         .catch(naming(toHex(terms.client), this.home.name))
         .catch(naming(toHex(terms.vendor), place.name))
     } catch (error) {
       const { code, message, hint, fields } = toMupibError(error)
       if (!isOutcomeUnknown(code) && this.store.certified(channel)) throw this.#unserved(channel, error)
-      if (neverOpened.includes(code) && !this.store.certified(channel)) await this.store.drop(channel)
+      // the draft stays after the bank's refusal: a thief of its key may have passed the request on
       if (!isOutcomeUnknown(code)) throw error
       // the same command again would open a second channel
       const what = this.#ending.aborted ? 'the opening was interrupted' : message
@@ -196,12 +187,14 @@ export class WalletChannels {
   /**
    * Continues opening a drafted channel, from wherever it was interrupted, since every step may be repeated. Throws
    * `not_found`.
+   * @param isNew the vendor has never seen it, so the draft is deleted if it refuses
    */
-  async goOn(channel: Digest): Promise<ClientChannelShown> {
+  async goOn(channel: Digest, isNew = false): Promise<ClientChannelShown> {
     const { terms } = this.#stored(channel)
     if (!this.store.certified(channel)) {
       const signatures = await this.#offer(channel).catch(async (error: unknown) => {
-        if (hasLapsed(terms, this.home.genesis)) await this.#checkOpened(channel)
+        if (isNew && unsigned.includes(toMupibError(error).code)) await this.store.drop(channel)
+        else if (hasLapsed(terms, this.home.genesis)) await this.#checkOpened(channel)
         throw error
       })
       await this.learn(await this.ledger.open(channel, terms, signatures))
@@ -349,7 +342,7 @@ export class WalletChannels {
     }
   }
 
-  /** Finds a channel by its name, or the only one that is not settled; drafts count only if none is open. Throws `not_found`, `usage`. */
+  /** Finds a channel by its name, or the only one that is not settled; drafts count only if none is open, and until they lapse. Throws `not_found`, `usage`. */
   async named(given: string | undefined): Promise<Digest> {
     if (given !== undefined) {
       const found = (await this.store.channels()).filter(channel => channel.startsWith(given))
@@ -361,8 +354,13 @@ export class WalletChannels {
     }
     const unsettled = await this.store.unsettled()
     const opened = unsettled.filter(channel => this.store.certified(channel))
-    const open = opened.length > 0 ? opened : unsettled
+    const open =
+      opened.length > 0 ? opened : unsettled.filter(channel => !hasLapsed(this.terms(channel), this.home.genesis))
     if (open.length === 1) return open[0]!
+    if (opened.length === 0 && unsettled.length > 0)
+      throw new MupibError('usage', 'no channel is known to be open', {
+        hint: 'mupib channel show asks about drafts; mupib channel open --vendor NAME begins another',
+      })
     throw new MupibError('usage', open.length === 0 ? 'no channel is open' : `which of ${open.length} channels?`, {
       hint: open.length === 0 ? 'mupib channel open --vendor NAME' : 'mupib channel show lists them',
     })
@@ -377,8 +375,10 @@ export class WalletChannels {
     return { channel, vendor: place.name, state, suite, unit, paymentsMax, made, expiry, windowMs, status }
   }
 
+  /** Leaves out drafts that have expired. */
   async list(): Promise<ClientChannelShown[]> {
-    return Promise.all((await this.store.channels()).map(channel => this.shown(channel)))
+    const all = await Promise.all((await this.store.channels()).map(channel => this.shown(channel)))
+    return all.filter(({ status, expiry }) => status || expiry > Date.now())
   }
 
   /** Returns both parties' reputations at the bank. Throws `unreachable`, `no_account`. */

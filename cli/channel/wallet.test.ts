@@ -583,6 +583,32 @@ describe('a channel of a wallet', () => {
     expect(await closeChannel(pair.whose, undefined, { alone: true, wait: false })).toMatchObject({ state: 'closing' })
   })
 
+  it.each(['insufficient_funds', 'channel_terms'] as const)(
+    'is closed although a thief has answered its opening with %s',
+    async code => {
+      const pair = await Pair.start()
+      const { open } = ChannelLedger.prototype
+      vi.spyOn(ChannelLedger.prototype, 'open').mockImplementationOnce(async function (this: ChannelLedger, ...given) {
+        await open.apply(this, given)
+        throw new MupibError(code, 'says the thief')
+      })
+      await expect(pair.open()).rejects.toMatchObject({ code })
+      // nor does the vendor's word count, once it has signed
+      vi.spyOn(pair.till.channels!, 'accept').mockRejectedValueOnce(new MupibError('channel_terms', 'no more'))
+      await expect(openChannel(pair.whose, { channel: '' })).rejects.toThrow('no more')
+      expect(await showChannels(pair.whose)).toMatchObject([{ state: 'open' }])
+      await closeChannel(pair.whose, undefined, { alone: false, wait: true })
+      expect(await pair.balances()).toEqual({ client: money, vendor: 0n, escrow: 0n })
+    },
+  )
+
+  it('lasts no longer than its user asks, and is refused if that is too short', async () => {
+    const pair = await Pair.start()
+    await expect(pair.open(1, { expiresInMs: 5_000 })).rejects.toMatchObject({ fields: { field: 'expiry' } })
+    await pair.open(1, { expiresInMs: 120_000 })
+    expect((await showChannels(pair.whose))[0]!.expiry).toBeLessThanOrEqual(Date.now() + 120_000)
+  })
+
   it('dials only a few plain addresses of those that its vendor names', async () => {
     const pair = await Pair.start()
     const channel = await pair.open()
@@ -1342,12 +1368,17 @@ describe('a channel of a wallet', () => {
     await expect(pair.open(50_001)).rejects.toMatchObject({ code: 'channel_terms', fields: { field: 'paymentsMax' } })
     await expect(pair.open(10, { windowMs: 999 })).rejects.toMatchObject({ code: 'channel_terms' })
     await expect(pair.open(10, { suite: 'xor' })).rejects.toMatchObject({ code: 'refused' })
+    expect(await showChannels(pair.whose)).toEqual([])
     await expect(pair.open(20_000)).rejects.toMatchObject({ code: 'insufficient_funds' })
     await pair.world.till('stall')
     await expect(pair.open(10, { vendor: 'stall' })).rejects.toThrow('stall takes no channels')
     Object.assign(pair.till.till.home.own, { bank: 'other' })
     await expect(pair.open(10)).rejects.toThrow('has its account at other')
-    await expect(pair.pay(1)).rejects.toMatchObject({ code: 'usage' })
+    await expect(pair.pay(1)).rejects.toThrow('not open yet')
     expect(await pair.balances()).toEqual({ client: money, vendor: 0n, escrow: 0n })
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 2 * channelLimits.openWithinMs)
+    await expect(pair.pay(1)).rejects.toThrow('no channel is known to be open')
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 3_600_000)
+    expect(await showChannels(pair.whose)).toEqual([])
   })
 })

@@ -64,7 +64,7 @@ const tillActor = (actor: Actor, { vendor }: ChannelRates): Actor =>
     ? actor
     : { ...actor, command: ['testnet', 'dishonest-vendor', '--dir', actor.folder, '--behaviour', vendor] }
 
-const clientsOf = ({ files }: Field): Actor[] => files.actors.filter(({ kind }) => kind === 'client')
+export const clientsOf = ({ files }: Field): Actor[] => files.actors.filter(({ kind }) => kind === 'client')
 
 const linesOf = ({ folder }: Actor): SeenLine[] => jsonLines(seenFileOf(folder))
 
@@ -74,9 +74,21 @@ export async function startChannels({ field }: FaultContext): Promise<void> {
 }
 
 /** Waits until all channels are over. True if they are. A revoked client never hears of that. */
-export async function drainChannels({ field }: FaultContext, { each, lasts, window }: ChannelRates): Promise<boolean> {
+export async function drainChannels(
+  { field, recorder }: FaultContext,
+  { each, lasts, window }: ChannelRates,
+): Promise<boolean> {
   const clients = clientsOf(field)
-  const isOver = (client: Actor): boolean => linesOf(client).some(({ type }) => type === 'over')
+  // after a theft, users look at their drafts again (docs/operators.md), which a client does when it starts
+  const deceived = clients.filter(({ name }) =>
+    recorder.history.some(event => event.type === 'lie' && event.to === name),
+  )
+  const oldLines = new Map<Actor, number>()
+  for (const client of deceived) await field.restart(client.name, () => oldLines.set(client, linesOf(client).length))
+  const isOver = (client: Actor): boolean =>
+    linesOf(client)
+      .slice(oldLines.get(client))
+      .some(({ type }) => type === 'over')
   await holdsWithin(each * (lasts + window) + drainMarginMs, 250, () => clients.every(isOver))
   return clients.every(client => isOver(client) || field.revoked.has(client.name))
 }
@@ -104,7 +116,11 @@ export async function readChannels(context: FaultContext): Promise<void> {
   const { field, recorder, market } = context
   const till = field.actor(tillName)
   const since = recorder.now - Date.now()
-  const lines = clientsOf(field).flatMap(linesOf)
+  // a client tells of its channels at every start
+  const told = new Set<Digest>()
+  const lines = clientsOf(field)
+    .flatMap(linesOf)
+    .filter(line => line.type !== 'channel' || (!told.has(line.channel) && told.add(line.channel)))
   for (const { time, ...seen } of lines)
     if (seen.type === 'channel' || seen.type === 'denied') recorder.see(seen, time + since)
   // the till repeats claims, but only the first refusal counts
@@ -123,6 +139,9 @@ export async function readChannels(context: FaultContext): Promise<void> {
       units.set(channel, { ...noUnits, ...units.get(channel), delivered: here.served })
   }
   const agreed = lines.filter(line => line.type === 'channel')
+  // or all checks of channels would hold for nothing
+  if (agreed.length === 0 && field.revoked.size === 0)
+    recorder.see({ type: 'unfinished', what: 'no client has drafted a channel' })
   await readChannelBooks(market.bank, [till, ...clientsOf(field)], agreed, seen => recorder.see(seen))
   // last, because without the books every unit would look unpaid
   for (const [channel, service] of units) recorder.see({ type: 'service', channel, ...service })

@@ -4,7 +4,7 @@ import type { ChannelClient } from '../../../cli/channel/client.ts'
 import { noItem, stepClient } from '../../../cli/channel/client-rules.ts'
 import { ChannelConnection } from '../../../cli/channel/connection.ts'
 import { channelLimits } from '../../../cli/channel/limits.ts'
-import { neverOpened, type WalletChannels } from '../../../cli/channel/wallet-channels.ts'
+import { isUnopened, type WalletChannels } from '../../../cli/channel/wallet-channels.ts'
 import { identityOf } from '../../../cli/shared/actor-home.ts'
 import { toMupibError } from '../../../cli/shared/errors.ts'
 import { signedCall } from '../../../cli/shared/http.ts'
@@ -34,6 +34,21 @@ export type ChannelSeen =
   | { readonly type: 'over' }
 
 const retryMs = 300
+/** Longer than a wallet relies on an offer and on its news of members. */
+const patienceMs = 15_000
+/** Answers after which an opening is not tried again. */
+const neverOpened: readonly string[] = [
+  'insufficient_funds',
+  'blocked',
+  'too_many',
+  'no_account',
+  'wrong_role',
+  'channel_terms',
+  'bad_input',
+  'wrong_network',
+  'too_late',
+  'already_settled',
+]
 /** Answers after which a claim is not carried again. */
 const neverTaken: readonly string[] = [
   'bad_proof',
@@ -69,6 +84,8 @@ export class ChannelShopper {
   async run(): Promise<void> {
     const { store } = this.#channels
     const known = await store.channels()
+    // it may have died before it told of the last
+    for (const channel of known) this.#tell(channel)
     for (const channel of known) if (await this.#isOpen(channel)) await this.#use(channel, false)
     for (let begun = known.length; begun < this.#order.load.each; begun++) {
       const channel = await this.#draft()
@@ -80,7 +97,7 @@ export class ChannelShopper {
   /** Returns false if a channel is settled or was not opened in time. Asks about a draft, as `channel show` does. */
   async #isOpen(channel: Digest): Promise<boolean> {
     const { store } = this.#channels
-    if (!store.certified(channel)) await this.#channels.ask(channel).catch(unlessBug)
+    if (!store.certified(channel)) await this.#tryForAWhile(() => this.#channels.ask(channel), isUnopened)
     const certified = store.certified(channel)
     return certified ? certified.status.state !== 'settled' : Date.now() < this.#channels.terms(channel).openBy
   }
@@ -90,21 +107,21 @@ export class ChannelShopper {
     if (await this.#opened(channel, isNew)) await this.#pay(channel)
   }
 
-  /** Returns undefined if the till is at another bank, or a certificate is dead. */
+  /** Returns undefined if the till stays away or at another bank, or a certificate stays dead. */
   async #draft(): Promise<Digest | undefined> {
     const { load, till } = this.#order
     const { suite, payments, lasts: expiresInMs, window: windowMs } = load
     const wanted = { vendor: till, suite, unit: BigInt(load.unit), payments, expiresInMs, windowMs }
-    const channel = await this.#insist(
-      ['refused', 'certificate_dead'],
-      () => {},
-      () => this.#channels.draft(wanted),
-    )
-    if (!channel) return undefined
+    const channel = await this.#tryForAWhile(() => this.#channels.draft(wanted))
+    if (channel) this.#tell(channel)
+    return channel
+  }
+
+  #tell(channel: Digest): void {
+    const { load, till } = this.#order
     const behaviours = { clientIs: load.client, tillIs: load.vendor, ahead: load.ahead }
     const terms = { unit: String(load.unit), paymentsMax: load.payments }
     this.#see({ type: 'channel', channel, client: this.#channels.home.name, till, ...behaviours, ...terms })
-    return channel
   }
 
   /** Repeats a call until it succeeds. Returns undefined after a refusal that is final. */
@@ -124,10 +141,21 @@ export class ChannelShopper {
     }
   }
 
+  /** Repeats a call that may never succeed. Returns undefined if it has not. */
+  async #tryForAWhile<T>(work: () => Promise<T>, isFinal = (_: Error): boolean => false): Promise<T | undefined> {
+    const endsAt = performance.now() + patienceMs
+    for (;;) {
+      const result = await work().catch(unlessBug)
+      if (!(result instanceof Error)) return result
+      if (isFinal(result) || performance.now() > endsAt) return undefined
+      await pause(retryMs, undefined, { signal: this.#signal })
+    }
+  }
+
   async #opened(channel: Digest, isNew: boolean): Promise<boolean> {
     let attempts = isNew ? 0 : 1
     const opened = await this.#insist(
-      [...neverOpened, 'too_late', 'already_settled'],
+      neverOpened,
       code => {
         // only the till finds fault with terms that were made for it
         if (code !== 'already_settled')
