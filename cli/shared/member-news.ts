@@ -194,6 +194,22 @@ export class MemberNews {
     return performance.now() - this.#refreshedAt < freshMs ? Promise.resolve() : this.#refreshNow()
   }
 
+  /** Asks everybody who was not removed, with patience. Throws why one has not answered: the others may hide their own revocation. */
+  async catchUp(): Promise<void> {
+    const isMember = ({ role, name }: Source): boolean => !this.#options.home.members.hasEnded(role, name)
+    const asked = this.#sources.filter(isMember)
+    const failures = await Promise.all(asked.map(source => this.#learnAll(source, neededLimitMs)))
+    this.#refreshedAt = performance.now()
+    for (const [at, source] of asked.entries()) {
+      const cause = failures[at]
+      if (cause && isMember(source))
+        throw new MupibError('unreachable', `${source.name} has not told whether a key was revoked: ${cause.message}`, {
+          hint: 'try again later',
+          cause,
+        })
+    }
+  }
+
   /**
    * Reads something that others signed. If their certificate is not known here, asks for news and tries again. If that
    * does not help, the link may be slow, so it asks once more with patience: `signer`, who has just answered, or everybody.

@@ -24,10 +24,18 @@ const bankPatienceMs = 1_000
  * asking the auditor throws.
  */
 export async function refuseOldCopy(context: WalletContext): Promise<void> {
-  const { home, book } = context
+  const { home, book, news } = context
+  const revoked = (): number => home.members.revokedCount(home.own.bank) + home.members.revokedCount(home.own.auditor)
+  const revokedBefore = revoked()
   const atBank = lacksReturn(context)
   const atAuditor = lacksPayment(context)
-  const [hasPaid, hasReturned] = await Promise.all([atAuditor.catch(() => false), atMost(bankPatienceMs, atBank)])
+  const [hasPaid, hasReturned] = await Promise.all([
+    atAuditor.catch(() => false),
+    atMost(bankPatienceMs, atBank),
+    news.refresh(),
+  ])
+  // a thief may have been faster than the news
+  if (revoked() > revokedBefore) return refuseOldCopy(context)
   // the auditor's failure is thrown only now, so that it cannot hide what the bank found
   if (!hasReturned) await atAuditor
   if (!hasPaid && !hasReturned) return

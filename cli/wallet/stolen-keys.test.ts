@@ -8,6 +8,8 @@ import { MupibError } from '../../proto/errors.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import type { Returned } from '../bank/returns.ts'
+import * as http from '../shared/http.ts'
+import { MemberNews } from '../shared/member-news.ts'
 import { rekey } from '../testing/auditor.ts'
 import { endMember, revoke } from '../testing/bank.ts'
 import { run } from '../testing/in-process.ts'
@@ -87,6 +89,31 @@ describe('with the key of the bank', () => {
     await until(() => auditor.home.members.isRevoked(fingerprint))
     expect((await run('user', 'return', '--all', '--dir', wallet.home.dir)).errors).toContain('nothing was begun')
     expect((await world.openWallet(wallet.home.dir)).balance()).toMatchObject({ tokens: 10, open: 0 })
+  })
+
+  it('cannot have the store doubted by answering before the news of its revocation', async () => {
+    const { fingerprint } = world.bank.home
+    revoke(world.net, fingerprint)
+    await until(() => auditor.home.members.isRevoked(fingerprint))
+    await reopen()
+    vi.spyOn(Counterparties.prototype, 'bank').mockImplementationOnce(async (_bank, _method, _path, body) => ({
+      states: Object.fromEntries((body as { serials: string[] }).serials.map(serial => [serial, 'consumed'])),
+    }))
+    await wallet.returnTokens(1)
+    expect(wallet.balance()).toMatchObject({ tokens: 9, unchecked: 0 })
+  })
+
+  it('cannot hide its revocation from a recovery unnoticed, by dropping the news of the auditor', async () => {
+    const { signedCall } = http
+    vi.spyOn(http, 'signedCall').mockImplementation(async (caller, peer, method, route, body) => {
+      if (peer.role === 'auditor' && route.startsWith('/members')) throw new MupibError('timeout', 'dropped')
+      return signedCall(caller, peer, method, route, body)
+    })
+    expect((await wallet.recover(true)).problem?.message).toContain('auditor has not told whether a key was revoked')
+    await removeAuditor()
+    const catchUp = vi.spyOn(MemberNews.prototype, 'catchUp')
+    await wallet.recover(true)
+    expect(catchUp).toHaveResolved()
   })
 
   it.each([10, 0])('answers a return with %i refunds: the same one is sent again', async refunded => {

@@ -178,7 +178,8 @@ export class Wallet {
   async recover(
     mayBeOld = this.restoration !== undefined,
   ): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
-    await this.#context.news.refresh()
+    const { news } = this.#context
+    const unheard = await (mayBeOld ? news.catchUp() : news.refresh()).then(() => undefined, toMupibError)
     const canAsk = mayBeOld && !this.home.members.hasEnded('bank', this.home.own.bank)
     const unasked = canAsk ? await this.#orders.find().then(() => undefined, toMupibError) : undefined
     const unreviewed = await this.#reviewing
@@ -196,7 +197,7 @@ export class Wallet {
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
     // only from a store that is known to be current, or some might be spent already
     if (mayBeOld && !unasked && !old) outcomes.push(...(await this.#returnLate()))
-    return { outcomes, problem: problem ?? unasked ?? old ?? unreviewed }
+    return { outcomes, problem: problem ?? unasked ?? old ?? unreviewed ?? unheard }
   }
 
   /** Gives back tokens that are too old to pay. Those that have only just arrived or become free may be about to expire. */
