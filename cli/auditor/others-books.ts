@@ -65,8 +65,8 @@ function ownBooks(output: Output, auditor: string, bank: string, partitions: Par
 /** Reads what a remote bank shows the auditor about its account. */
 async function remoteBooks(output: Output, { rows }: Extent, bank: string, partitions: Partitions): Promise<BankBooks> {
   const home = openAuditorHome(output.dir)
-  // the home knows only genesis, but certificates may have been renewed or admitted since
-  const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank, auditors: [] })
+  // the home knows only genesis, but certificates may have been renewed, admitted or revoked since
+  const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank, auditors: [home.name] })
   await news.refresh()
   await news.close()
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots, home.members) }

@@ -1,18 +1,19 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterEach, expect, it, type MockInstance, vi } from 'vitest'
+import { afterEach, expect, it, type MockInstance, onTestFinished, vi } from 'vitest'
+import { until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
 import type { Membership } from '../../proto/records.ts'
 import { statementRowsMax, wholeStatement } from '../bank/json.ts'
 import { withBank } from '../bank/lazy.ts'
 import { identityOf } from '../shared/actor-home.ts'
-import { ownService } from '../shared/http.ts'
+import * as http from '../shared/http.ts'
 import type { Output } from '../shared/output.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { auditBooks, reconcileBooks } from '../testing/audit.ts'
-import { identify, openAccount } from '../testing/bank.ts'
+import { identify, openAccount, revoke } from '../testing/bank.ts'
 import { userKey } from '../testing/homes.ts'
 import { run as runHere } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
@@ -39,9 +40,9 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   await auditor.queues.flush()
   await auditor.outbox.settled()
   const { dir } = world.net
-  const run = (folder: string, http: string): void => {
+  const run = (folder: string, at: string): void => {
     const file = path.join(dir, folder, 'run.json')
-    writeRunFile(file, { pid: process.pid, startedAt: new Date().toISOString(), peerId: 'x', multiaddrs: [], http })
+    writeRunFile(file, { pid: process.pid, startedAt: new Date().toISOString(), peerId: 'x', multiaddrs: [], http: at })
   }
   run('bank', serviceNamed(path.join(dir, 'services.json'), 'bank', 'bank').base)
   run('vendors/kiosk', url)
@@ -169,7 +170,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
   // and the command tells a difference from what it could not check
   run('auditor', world.urlOf('auditor'))
   const command = () => runHere('auditor', 'books', '--reconcile', '--no-json', '--dir', dir)
-  const call = ownService(operator, world.urlOf('auditor'))
+  const call = http.ownService(operator, world.urlOf('auditor'))
   for (const [at, rows] of [
     [{ of: 'settlements', after: first!.payload }, { settlements: rest }],
     [{ of: 'blocks', after: { user, number: 0 } }, { redemptions: audit.redemptions }],
@@ -198,6 +199,24 @@ it('differences in two pages of an audit do not make up for each other', async (
     () => {},
   )
   expect(checks).toMatchObject([{ expected: '3', found: '3', holds: false }])
+})
+
+it('a remote bank whose key is revoked is not believed, although it hides that', async () => {
+  world = await PartyWorld.start()
+  const auditor = await world.auditor(10)
+  const { fingerprint } = world.bank.home
+  const { signedCall } = http
+  const hiding = vi
+    .spyOn(http, 'signedCall')
+    .mockImplementation(async (caller, peer, method, route, body) =>
+      peer.role === 'bank' && route.startsWith('/members') ? {} : signedCall(caller, peer, method, route, body),
+    )
+  onTestFinished(() => hiding.mockRestore())
+  revoke(world.net, fingerprint)
+  await until(() => auditor.home.members.isRevoked(fingerprint))
+  expect((await reconcileBooks(auditor, 100, auditor.home.dir)).unchecked).toMatchObject([
+    { reason: expect.stringContaining('cannot be believed') },
+  ])
 })
 
 it('a statement that never ends is refused', async () => {
