@@ -132,11 +132,15 @@ function joined(one: Check, other: Check): Check {
   return { ...check, holds: one.holds && other.holds }
 }
 
+/** Fails if a thief's block has used up valid tokens of a payment that the auditor gave up with `store_lost`. */
+export const nothingUnsold = 'no user has lost tokens to a payment that was given up'
+
 async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax: number): Promise<AuditPage> {
   const { money } = auditor.context
   const keys = validatorKeys(auditor.home.genesis)
   const unproved: string[] = []
   const unbalanced: string[] = []
+  const unsold: { readonly label: string; readonly amount: bigint }[] = []
   const redemptions: RedeemedRow[] = []
   const sums = { blocks: 0, proved: 0, payments: 0, settled: 0n, accounted: 0n, consumed: 0n, received: 0n }
   const blocks: (BlockOf & { record: string })[] = []
@@ -148,7 +152,9 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
     if (consumed === undefined) unproved.push(label)
     else {
       sums.proved += 1
-      sums.consumed += consumed
+      for (const { payload, amount, isUnsold } of consumed)
+        if (!isUnsold) sums.consumed += amount
+        else if (amount > 0n) unsold.push({ label: `payment ${payload} in ${label}`, amount })
     }
     sums.payments += books.settled
     sums.received += books.received
@@ -172,13 +178,20 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
     for (const { bank, amount } of due) redemptions.push({ record, bank, amount: amount.toString(), state: 'open' })
   }
   const owed = sumOf(redemptions.map(({ amount }) => amount))
+  const kept = unsold.reduce((sum, { amount }) => sum + amount, 0n)
   const last = blocks[rowsMax - 1]
   return {
     checks: [
       checkOf('every kept verdict is certified by the validators of genesis', sums.blocks, sums.proved, unproved),
       checkOf('block by block: paid + margin = received + covered losses', sums.settled, sums.accounted, unbalanced),
       checkOf('received is what the verdicts consumed', sums.consumed, sums.received, []),
-      checkOf('banks have paid or owe what was received', sums.received, owed, []),
+      checkOf('banks have paid or owe what was received', sums.received + kept, owed, []),
+      checkOf(
+        nothingUnsold,
+        0n,
+        kept,
+        unsold.map(({ label, amount }) => `${label}: ${amount}`),
+      ),
     ],
     redemptions,
     decided: { blocks: sums.blocks, payments: sums.payments, worth: String(sums.settled) },
@@ -187,10 +200,10 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
 }
 
 /**
- * Returns what a stored verdict consumed, in minor units; undefined if the validators did not certify it for this
- * block.
+ * Returns what a stored verdict consumed in each payment, in minor units; undefined if the validators did not
+ * certify it for this block.
  */
-function consumedOf(auditor: Auditor, user: string, number: number, keys: readonly Uint8Array[]): bigint | undefined {
+function consumedOf(auditor: Auditor, user: string, number: number, keys: readonly Uint8Array[]) {
   const kept = auditor.blockAnswer(user, number)
   const block = auditor.context.store.block(user, number)
   if (!kept || !block) return undefined
@@ -199,11 +212,17 @@ function consumedOf(auditor: Auditor, user: string, number: number, keys: readon
     if (digest !== block.record.digest) return undefined
     // of a thief's block, only what was settled is in the books
     const mayBeThiefs = auditor.home.members.isRevoked(verdict.signer)
-    const booked = bookedOf(kept, transactions).filter(
-      ({ payload }) => !mayBeThiefs || auditor.context.money.settlement(payload),
-    )
-    const tokens = booked.flatMap(transaction => transaction.tokens).filter(({ use }) => use === 'consumed')
-    return tokens.reduce((sum, { bank }) => sum + (auditor.home.members.bankOf(bank)?.tokenValue ?? 0n), 0n)
+    const { money, store, home } = auditor.context
+    return bookedOf(kept, transactions).map(({ payload, tokens }) => ({
+      payload,
+      amount: tokens
+        .filter(({ use }) => use === 'consumed')
+        .reduce((sum, { bank }) => sum + (home.members.bankOf(bank)?.tokenValue ?? 0n), 0n),
+      isUnsold:
+        mayBeThiefs &&
+        !money.settlement(payload) &&
+        store.payments.authorization(payload)?.statement.reason === storeLost,
+    }))
   } catch {
     return undefined
   }

@@ -71,6 +71,20 @@ it('pays only for what the tokens in the thief’s blocks bring, whatever their 
   expect((await auditor.intake.newestOf(user.identity.key.publicKey))!.time).toBeLessThanOrEqual(Date.now())
 })
 
+it('names the user whose valid tokens a thief has used up in a payment that fails', async () => {
+  const world = await startWorld()
+  const robbed = await world.auditor({})
+  const user = await world.user(3)
+  await robbed.close()
+  for (const tokens of [user.tokens.slice(0, 1), user.tokens])
+    decideBlock(world.net.ledger, user.identity.key, [world.pay(user, tokens)])
+  const auditor = await world.auditorAt(await rekey(world, robbed.home), createMemoryDatabase(), true)
+  world.onClose(() => auditor.close())
+  await auditor.outbox.settled()
+  const failed = (await auditBooks(auditor, 1)).checks.filter(({ holds }) => !holds)
+  expect(failed).toMatchObject([{ found: '2', faults: [expect.stringContaining(`in block 2 of ${user.key}: 2`)] }])
+})
+
 function transferAsThief(
   world: AuditorWorld,
   { network, fingerprint: signer, key, certificate }: AuditorHome,

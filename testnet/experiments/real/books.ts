@@ -1,6 +1,6 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
-import { checkOf, sumOf } from '../../../cli/auditor/audit.ts'
+import { checkOf, nothingUnsold, sumOf } from '../../../cli/auditor/audit.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { eventOf } from '../../../cli/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -154,6 +154,8 @@ interface Excused {
   readonly doubted: ReadonlySet<string>
   /** Payments that were only settled, or only delivered. */
   readonly disputed: ReadonlySet<string>
+  /** A thief's declines may have had honest users pay with used and valid tokens together. */
+  readonly isMisled: boolean
 }
 
 /** Returns the sale that a fault of `reconcile` is about, if any. Amounts in minor units. */
@@ -166,7 +168,7 @@ function saleIn(fault: string): Record<'fault' | 'payment' | 'settled' | 'delive
 async function accountsOf(
   market: Market,
   auditor: string,
-  { revoked, disputed }: Excused,
+  { revoked, disputed, isMisled }: Excused,
   signal: AbortSignal,
 ): Promise<MoneySeen['books']> {
   const { checks, unchecked, inFlight } = await reconcile(market, signal, auditor)
@@ -175,7 +177,8 @@ async function accountsOf(
   if (missing) throw new MupibError('unreachable', `${auditor} cannot reconcile: ${missing.reason}`)
   // its outbox has said that it is empty, so nobody sends these any more
   const forgotten = inFlight.transfers.count + inFlight.redemptions.count
-  return [...checks, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
+  const judged = checks.filter(({ check }) => !(isMisled && check === nothingUnsold))
+  return [...judged, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
     ({ check, expected, found, faults }) => {
       const known = faults.flatMap(saleIn).filter(({ payment }) => disputed.has(payment))
       const left = String(BigInt(expected) - sumOf(known.map(({ settled }) => settled)))

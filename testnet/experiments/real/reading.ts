@@ -175,7 +175,12 @@ async function agreedBooks(run: RealRun): Promise<BooksSeen> {
   const { lost, purchases, signal } = run
   for (let attempt = 1; ; attempt++) {
     const height = run.observer.blocks.reduce((most, block) => Math.max(most, block.height), 0)
-    const excused = { revoked: run.field.revoked, doubted: doubtedIn(run.recorder), disputed: disputedSales(run) }
+    const excused = {
+      revoked: run.field.revoked,
+      doubted: doubtedIn(run.recorder),
+      disputed: disputedSales(run),
+      isMisled: liedAboutIn(run.recorder).size > 0,
+    }
     const all = await readBooks(marketOf(run), purchases, excused, signal)
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
