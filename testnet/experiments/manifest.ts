@@ -153,6 +153,8 @@ const actions = {
     bait: z.boolean().default(false),
     /** The thief gets the calls to the member, and answers some of them itself. */
     lies: z.array(z.enum(thiefLies)).default([]),
+    /** For how long it still gets them once the member runs with its new key. */
+    lingers: duration.optional(),
   }),
   /** The party names the other bank, and its own one again when the fault ends. */
   changeBank: z.strictObject({

@@ -50,12 +50,12 @@ export interface Market {
   readonly auditor: Operator
 }
 
-/** Connects anew whenever the party has got another certificate. */
-function withPresentKey({ certificateFile }: Actor, connect: () => Operator): Operator {
-  let known: { readonly certificate: string; readonly call: Operator } | undefined
+/** Connects anew whenever the party has got another certificate, or an address has changed. */
+function withPresentKey({ servicesFile }: NetworkFiles, { certificateFile }: Actor, connect: () => Operator): Operator {
+  let known: { readonly read: string; readonly call: Operator } | undefined
   return async (...request) => {
-    const certificate = readFileSync(certificateFile, 'utf8')
-    if (known?.certificate !== certificate) known = { certificate, call: connect() }
+    const read = readFileSync(certificateFile, 'utf8') + readFileSync(servicesFile, 'utf8')
+    if (known?.read !== read) known = { read, call: connect() }
     return known.call(...request)
   }
 }
@@ -72,7 +72,7 @@ export function openMarket(files: NetworkFiles): Market {
   const bank = readGenesis(files.genesisFile).members.find(({ role }) => role === 'bank')
   assert(bank, 'a local network has a bank')
   const operators = (actors: readonly Actor[], connect: typeof auditorOperator): Map<string, Operator> =>
-    new Map(actors.map(actor => [actor.name, withPresentKey(actor, () => connect(files, actor))]))
+    new Map(actors.map(actor => [actor.name, withPresentKey(files, actor, () => connect(files, actor))]))
   const [banks, auditors] = [operators(files.banks, bankOperator), operators(files.auditors, auditorOperator)]
   return {
     files,

@@ -179,12 +179,18 @@ export function withImpostor(seed: number, plain: Manifest): Manifest {
   const lies = random.shuffle([...thiefLies]).slice(random.below(thiefLies.length))
   // the owner stops at the first record of a thief, and nothing could be passed on to it
   const quiet = random.chance(0.8) && { tricks: [], accomplice: false }
-  const faults = robbed.faults.map(fault => (fault.action === 'stealKey' ? { ...fault, lies, ...quiet } : fault))
+  const imposture = { lies, lingers: random.chance(0.6) ? random.pick([1_000, 3_000]) : undefined, ...quiet }
+  const faults = robbed.faults.map(fault => (fault.action === 'stealKey' ? { ...fault, ...imposture } : fault))
   // or wallets would hardly call the bank
   const banking = member === 'bank' && !isSlowRun(plain) && { returns: 0.3, stock: 400 }
+  // or hardly any would be opened during the theft
+  const { channels } = robbed.load
+  const isHonest = channels?.client === 'honest' && channels.vendor === 'honest'
+  const short = isHonest &&
+    !isSlowRun(plain) && { channels: { ...channels, count: Math.max(2, channels.count), each: 5, payments: 3 } }
   // what a thief has held up comes back only until it expires
   const network = { ...robbed.network, tokenLife: undefined }
-  return { ...robbed, network, load: { ...robbed.load, ...banking }, faults }
+  return { ...robbed, network, load: { ...robbed.load, ...banking, ...short }, faults }
 }
 
 /** Faults of the bank hit either of two, and most of the time somebody goes to and fro between them. */

@@ -56,6 +56,7 @@ export class Field {
   readonly #recorder: Recorder
   readonly #http = new Map<string, string>()
   readonly #turns = new Map<string, Promise<unknown>>()
+  readonly #starts = new Map<string, AbortController>()
   readonly #launches = new Map<string, Launch>()
   /** With what code a process refused to start, or ended, the last time. */
   readonly #problems = new Map<string, ErrorCode>()
@@ -254,6 +255,11 @@ export class Field {
     })
   }
 
+  /** Kills a process if it is still starting. With a key that was revoked meanwhile, it would take half a minute to fail. */
+  giveUpStart(name: string): void {
+    this.#starts.get(name)?.abort(new MupibError('timeout', `${name} was revoked before it was ready`))
+  }
+
   async #start(name: string): Promise<MupibError | undefined> {
     this.#over.signal.throwIfAborted()
     if (this.#newcomers.has(name)) return new MupibError('not_found', `${name} has not joined yet`)
@@ -266,7 +272,10 @@ export class Field {
       this.#problems.delete(name)
       await this.#stop(name)
       const limitMs = this.revoked.has(name) ? revokedStartMs : undefined
-      const started = await restartActor(this.actor(name), this.#launches.get(name), this.#over.signal, limitMs)
+      const starting = new AbortController()
+      this.#starts.set(name, starting)
+      const signal = AbortSignal.any([this.#over.signal, starting.signal])
+      const started = await restartActor(this.actor(name), this.#launches.get(name), signal, limitMs)
       this.#watch(started)
       this.#recorder.see({ type: 'life', node: name, state: 'ready', code: undefined })
       return undefined

@@ -21,6 +21,24 @@ export const shopBugs: readonly PlantedBug[] = [
     change('cli/wallet/write-offs.ts', '=> revoked > 0)', '=> revoked > 0 && !BUG)'),
   ),
   bug(
+    'thiefs-refusal-final',
+    'a wallet forgets a channel whose opening a thief has passed on and called refused',
+    change(
+      'cli/channel/wallet-channels.ts',
+      '      if (!isOutcomeUnknown(code)) throw error\n',
+      "      if (BUG && ['insufficient_funds', 'no_account'].includes(code)) await this.store.drop(channel)\n      if (!isOutcomeUnknown(code)) throw error\n",
+    ),
+  ),
+  bug(
+    'revoked-reply-believed',
+    'tills and wallets believe the replies of a key that they know to be revoked',
+    change(
+      'cli/shared/http.ts',
+      'verifyReply(checks, peer,',
+      "verifyReply(BUG && peer.role !== 'vendor' && ['user', 'vendor'].includes(identity.certificate.role) ? new CertificateChecks(identity.roots) : checks, peer,",
+    ),
+  ),
+  bug(
     'wallet-gives-up',
     'a wallet that has once failed to reach its auditor never pays again',
     change(

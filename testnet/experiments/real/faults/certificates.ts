@@ -19,6 +19,7 @@ import { type Actor, editConfig } from '../../../network/folders.ts'
 import { acceptAuditor } from '../../../network/vendors.ts'
 import { pause } from '../../../shared/waiting.ts'
 import type { Manifest } from '../../manifest.ts'
+import { clientsOf } from '../channel-load.ts'
 import { bringBack } from '../healing.ts'
 import { type Begin, type FaultContext, nothingToEnd, Skipped } from './fault.ts'
 
@@ -167,14 +168,16 @@ async function cancelFrozen({ market, recorder }: FaultContext, name: string, ac
   recorder.see({ type: 'accomplice', user: accomplice.user, paid: String(paid), frozen: frozen.length })
 }
 
-/** Lies to honest users and to services. Cheats and probes would not ask again, so their tokens could not be counted. */
+/** Lies to honest users, to services and to the clients of channels. Cheats and probes would not ask again, so their tokens could not be counted. */
 function lie(context: FaultContext, theft: Pick<Imposture, 'owner' | 'lies' | 'random' | 'signal'>): Promise<void> {
   const { field, purchases, recorder, manifest } = context
   const { banks, auditors, vendors } = field.files
-  const services = [...banks, ...auditors, ...vendors].filter(({ name }) => name !== theft.owner.name)
+  const others = [...banks, ...auditors, ...vendors, ...clientsOf(field)].filter(
+    ({ name }) => name !== theft.owner.name,
+  )
   const victims = new Map([
     ...purchases.honest.map(({ home, name }) => [home.fingerprint, name] as const),
-    ...services.map(one => [readCertificateFile(one.certificateFile).facts.fingerprint, one.name] as const),
+    ...others.map(one => [readCertificateFile(one.certificateFile).facts.fingerprint, one.name] as const),
   ])
   field.lastSteps.push(async () => {
     const recovered = Promise.all(purchases.honest.map(user => user.recoverFromTheft()))
@@ -185,10 +188,10 @@ function lie(context: FaultContext, theft: Pick<Imposture, 'owner' | 'lies' | 'r
 }
 
 export const stealKey: Begin<'stealKey'> = async (context, fault) => {
-  const { member, tricks, accomplice: hasAccomplice, bait, lies } = fault
+  const { member, tricks, accomplice: hasAccomplice, bait, lies, lingers } = fault
   const { field, purchases, random, recorder, signal } = context
   if (field.robbed.has(member)) throw new Skipped(`the stolen key of ${member} is not replaced yet`)
-  const revoked = new AbortController()
+  const [revoked, left] = [new AbortController(), new AbortController()]
   const onRecord = (record: string): void => recorder.see({ type: 'stolen', record })
   const owner = field.actor(member)
   const accomplice = hasAccomplice && owner.kind === 'auditor' ? await Accomplice.create(field.files) : undefined
@@ -198,20 +201,24 @@ export const stealKey: Begin<'stealKey'> = async (context, fault) => {
   if (baiter) field.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
   const theft = { owner, users: purchases.honest, tricks, accomplice, baiter, random, onRecord }
   field.robbed.add(member)
-  const ending = AbortSignal.any([signal, revoked.signal])
+  const until = (end: AbortController): AbortSignal => AbortSignal.any([signal, end.signal])
   const noteBug = (error: unknown): void => recorder.see({ type: 'bug', node: 'thief', text: String(error) })
-  const using = useStolenKey(field.files, { ...theft, signal: ending }).catch(noteBug)
-  const lying = lies.length > 0 ? lie(context, { owner, lies, random, signal: ending }).catch(noteBug) : undefined
+  const using = useStolenKey(field.files, { ...theft, signal: until(revoked) }).catch(noteBug)
+  const lying = lies.length > 0 ? lie(context, { owner, lies, random, signal: until(left) }).catch(noteBug) : undefined
   // an auditor may not notice a thief's transfers or answers by itself
   const mustRecover = baiter !== undefined || lying !== undefined
   const end = async (): Promise<void> => {
     await revoke(context, { action: 'revoke', member })
     decide(context, member, 'admission', async asking => {
       revoked.abort()
+      field.giveUpStart(member)
+      if (lingers === undefined) left.abort()
       await using
-      await lying
       if (mustRecover) field.launchAs(member, { options: ['--recover'] })
       await replaceKey(context, asking, member)
+      if (lingers !== undefined) await pause(lingers, signal)
+      left.abort()
+      await lying
       field.robbed.delete(member)
       await bringBack(context, member)
       if (mustRecover && field.pid(member) !== undefined) field.launchAs(member, undefined)
