@@ -189,7 +189,9 @@ describe('news of members', () => {
     expect((await wallet.recover(true)).problem).toMatchObject({ fields: { fault: 'not_admitted' } })
     admit(world.net, identity.certificate)
     await until(() => world.bank.home.members.certificate(identity.certificate.facts.fingerprint), 1_000)
-    expect((await wallet.recover(true)).problem).toBeUndefined()
+    // a return needs the auditor's answer too and, unlike a recovery, takes the last news for fresh
+    await wallet.withdraw(1)
+    expect(await wallet.returnTokens()).toMatchObject([{ entry: { refunded: 1 } }])
   })
 
   it('reaches a wallet that needs it over a link on which it takes three seconds', async () => {
