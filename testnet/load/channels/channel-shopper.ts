@@ -124,32 +124,33 @@ export class ChannelShopper {
     this.#see({ type: 'channel', channel, client: this.#channels.home.name, till, ...behaviours, ...terms })
   }
 
-  /** Repeats a call until it succeeds. Returns undefined after a refusal that is final. */
-  async #insist<T>(final: readonly string[], refused: (code: string) => void, work: () => Promise<T>) {
+  /** Repeats a call until it succeeds. Returns undefined after a failure that is final. */
+  async #repeat<T>(work: () => Promise<T>, isFinal: (error: unknown) => boolean): Promise<T | undefined> {
     for (;;) {
       try {
         return await work()
       } catch (error) {
-        const { code } = toMupibError(error)
-        if (code === 'bug') throw error
-        if (final.includes(code)) {
-          refused(code)
-          return undefined
-        }
+        if (isFinal(error)) return undefined
       }
       await pause(retryMs, undefined, { signal: this.#signal })
     }
   }
 
-  /** Repeats a call that may never succeed. Returns undefined if it has not. */
-  async #tryForAWhile<T>(work: () => Promise<T>, isFinal = (_: Error): boolean => false): Promise<T | undefined> {
+  /** Gives up only at one of these codes, and tells `refused` of it. */
+  #insist<T>(final: readonly string[], refused: (code: string) => void, work: () => Promise<T>) {
+    return this.#repeat(work, error => {
+      const { code } = toMupibError(error)
+      if (code === 'bug') throw error
+      if (!final.includes(code)) return false
+      refused(code)
+      return true
+    })
+  }
+
+  /** For a call that may never succeed. */
+  #tryForAWhile<T>(work: () => Promise<T>, isFinal = (_: Error): boolean => false): Promise<T | undefined> {
     const endsAt = performance.now() + patienceMs
-    for (;;) {
-      const result = await work().catch(unlessBug)
-      if (!(result instanceof Error)) return result
-      if (isFinal(result) || performance.now() > endsAt) return undefined
-      await pause(retryMs, undefined, { signal: this.#signal })
-    }
+    return this.#repeat(work, error => isFinal(unlessBug(error)) || performance.now() > endsAt)
   }
 
   async #opened(channel: Digest, isNew: boolean): Promise<boolean> {
