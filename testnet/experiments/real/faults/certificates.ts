@@ -6,6 +6,7 @@ import type { FrozenTransfer } from '../../../../cli/auditor/frozen-transfers.ts
 import * as authority from '../../../../cli/authority/authority.ts'
 import { readCertificateFile } from '../../../../cli/shared/actor-home.ts'
 import { atMost } from '../../../../cli/shared/timers.ts'
+import { following } from '../../../../node/deadline.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { Accomplice } from '../../../load/accomplice.ts'
@@ -191,7 +192,7 @@ export const stealKey: Begin<'stealKey'> = async (context, fault) => {
   const { member, tricks, accomplice: hasAccomplice, bait, lies, lingers } = fault
   const { field, purchases, random, recorder, signal } = context
   if (field.robbed.has(member)) throw new Skipped(`the stolen key of ${member} is not replaced yet`)
-  const [revoked, left] = [new AbortController(), new AbortController()]
+  const [revoked, left] = [following(signal), following(signal)]
   const onRecord = (record: string): void => recorder.see({ type: 'stolen', record })
   const owner = field.actor(member)
   const accomplice = hasAccomplice && owner.kind === 'auditor' ? await Accomplice.create(field.files) : undefined
@@ -201,10 +202,9 @@ export const stealKey: Begin<'stealKey'> = async (context, fault) => {
   if (baiter) field.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
   const theft = { owner, users: purchases.honest, tricks, accomplice, baiter, random, onRecord }
   field.robbed.add(member)
-  const until = (end: AbortController): AbortSignal => AbortSignal.any([signal, end.signal])
   const noteBug = (error: unknown): void => recorder.see({ type: 'bug', node: 'thief', text: String(error) })
-  const using = useStolenKey(field.files, { ...theft, signal: until(revoked) }).catch(noteBug)
-  const lying = lies.length > 0 ? lie(context, { owner, lies, random, signal: until(left) }).catch(noteBug) : undefined
+  const using = useStolenKey(field.files, { ...theft, signal: revoked.signal }).catch(noteBug)
+  const lying = lies.length > 0 ? lie(context, { owner, lies, random, signal: left.signal }).catch(noteBug) : undefined
   // an auditor may not notice a thief's transfers or answers by itself
   const mustRecover = baiter !== undefined || lying !== undefined
   const end = async (): Promise<void> => {
