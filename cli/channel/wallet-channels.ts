@@ -354,15 +354,15 @@ export class WalletChannels {
     }
     const unsettled = await this.store.unsettled()
     const opened = unsettled.filter(channel => this.store.certified(channel))
-    const open =
-      opened.length > 0 ? opened : unsettled.filter(channel => !hasLapsed(this.terms(channel), this.home.genesis))
-    if (open.length === 1) return open[0]!
-    if (opened.length === 0 && unsettled.length > 0)
-      throw new MupibError('usage', 'no channel is known to be open', {
-        hint: 'mupib channel show asks about drafts; mupib channel open --vendor NAME begins another',
-      })
-    throw new MupibError('usage', open.length === 0 ? 'no channel is open' : `which of ${open.length} channels?`, {
-      hint: open.length === 0 ? 'mupib channel open --vendor NAME' : 'mupib channel show lists them',
+    if (opened.length === 1) return opened[0]!
+    if (opened.length > 1)
+      throw new MupibError('usage', `which of ${opened.length} channels?`, { hint: 'mupib channel show lists them' })
+    if (unsettled.length === 0)
+      throw new MupibError('usage', 'no channel is open', { hint: 'mupib channel open --vendor NAME' })
+    const drafts = unsettled.filter(channel => !hasLapsed(this.terms(channel), this.home.genesis))
+    if (drafts.length === 1) return drafts[0]!
+    throw new MupibError('usage', 'no channel is known to be open', {
+      hint: 'mupib channel show asks about drafts; mupib channel open --vendor NAME begins another',
     })
   }
 
