@@ -308,11 +308,11 @@ describe('a channel of a wallet', () => {
     const pair = await Pair.start()
     const channel = await pair.open(100)
     const { expiry } = await showChannel(pair.whose, channel)
-    const [now, ahead] = [Date.now, expiry - 12_000 - Date.now()]
-    vi.spyOn(Date, 'now').mockImplementation(() => now() + ahead)
-    const paying = pair.pay(100, { rate: 40 })
-    await eventually(async () => expect((await pair.till.channels!.list())[0]!.here.held).toBeGreaterThan(4))
+    const paying = pair.pay(100, { rate: 10 })
+    await eventually(async () => expect((await pair.till.channels!.list())[0]!.here.held).toBeGreaterThan(0))
     await pair.till.stop()
+    const [now, ahead] = [Date.now, expiry - 10_500 - Date.now()]
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + ahead)
     expect(await paying).toMatchObject({ ended: 'not paid: expired' })
   })
 
