@@ -153,6 +153,7 @@ export class ChannelClient {
   readonly #coming = new Map<number, Wanted>()
   #closing: { resolve: (claim: ChannelClaim) => void; reject: (error: Error) => void }[] = []
   #claim: ChannelClaim | undefined
+  #activeAt = 0
 
   private constructor(options: ChannelClientOptions, context: ClientContext, state: ClientState) {
     this.#options = options
@@ -211,6 +212,11 @@ export class ChannelClient {
   /** True once the vendor has said what it holds. Nothing is paid before. */
   get isCurrent(): boolean {
     return this.#state.isCurrent
+  }
+
+  /** When it has last paid or heard from the vendor, by `performance.now()`. */
+  get activeAt(): number {
+    return this.#activeAt
   }
 
   /** Keeps a stream to the vendor from now on. */
@@ -333,6 +339,7 @@ export class ChannelClient {
         await this.#carryOut(effects.splice(0))
         this.#unheard -= 1
       }
+      if (event.type === 'pay' || event.type === 'received') this.#activeAt = performance.now()
       const step = (this.#options.step ?? stepClient)(this.#context, this.#state, event)
       this.#state = step.state
       effects.push(...step.effects.filter(({ type }) => !wanted || type !== 'refuse'))

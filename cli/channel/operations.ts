@@ -31,7 +31,7 @@ export interface Whose {
 }
 
 /** Does something with a wallet's channels until it is done or interrupted. */
-function withChannels<T>(
+export function withChannels<T>(
   { dir, user }: Whose,
   work: (channels: WalletChannels, interrupted: AbortSignal) => Promise<T>,
 ): Promise<T> {

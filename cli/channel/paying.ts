@@ -58,7 +58,7 @@ export interface Paid extends Progress {
   readonly ended: string | null
 }
 
-/** How long to wait at the end for units already paid for, in milliseconds. */
+/** How long to wait at the end for units already paid for, in milliseconds, unless the vendor has been silent that long. */
 const lastUnitsMs = 5_000
 /** A rate makes up for a delay of this much, but not for an outage: nobody wants to pay for that time. */
 const catchUpMs = 1_000
@@ -217,10 +217,9 @@ class Run {
     const { seconds, ahead } = this.#options
     const over = seconds === undefined ? signal : deadline(seconds * 1000, signal)
     // once it is over, units already paid for get some more time
-    const impatient = new Promise<void>(resolve => {
-      const give = (): void => (this.#client.isCurrent ? void setTimeout(resolve, lastUnitsMs).unref() : resolve())
-      if (over.aborted) give()
-      else over.addEventListener('abort', give, { once: true })
+    const impatient = aborted(over).then(async () => {
+      const { isCurrent, activeAt } = this.#client
+      if (isCurrent && performance.now() - activeAt < lastUnitsMs) await pause(lastUnitsMs, undefined, { ref: false })
     })
     const paying = following(over)
     setMaxListeners(ahead + 1, paying.signal)
@@ -249,9 +248,10 @@ class Run {
         this.#served += 1
         this.#latencies.push(performance.now() - sentAt)
       } catch (error) {
-        const { message, hint } = toMupibError(error)
+        const { code, message, hint } = toMupibError(error)
         this.#ended ??= hint === undefined ? message : `${message} (${hint})`
         paying.abort()
+        if (code === 'bug') throw error
       }
     }
   }

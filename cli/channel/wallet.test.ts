@@ -49,8 +49,8 @@ import { ChannelClient, draftChannel } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { ChannelConnection } from './connection.ts'
 import { channelLimits, channelWork } from './limits.ts'
-import { closeChannel, openChannel, payChannel, showChannel, showChannels } from './operations.ts'
-import type { PayOptions } from './paying.ts'
+import { closeChannel, openChannel, payChannel, showChannel, showChannels, withChannels } from './operations.ts'
+import { type PayOptions, payIn } from './paying.ts'
 import { ChannelLedger } from './relays.ts'
 import { ChannelStore, openChannelStore } from './store.ts'
 import { type ClientChannelShown, WalletChannels } from './wallet-channels.ts'
@@ -314,6 +314,35 @@ describe('a channel of a wallet', () => {
     const [now, ahead] = [Date.now, expiry - 10_500 - Date.now()]
     vi.spyOn(Date, 'now').mockImplementation(() => now() + ahead)
     expect(await paying).toMatchObject({ ended: 'not paid: expired' })
+  })
+
+  it.each([
+    [0, 1],
+    [5_000, 0],
+  ])('is interrupted after %d ms of silence, and waits for %d more units', async (silentMs, served) => {
+    const pair = await Pair.start()
+    const channel = await pair.open(100)
+    const [{ pay }, now, interrupt] = [
+      ChannelClient.prototype,
+      performance.now.bind(performance),
+      new AbortController(),
+    ]
+    vi.spyOn(ChannelClient.prototype, 'pay').mockImplementation(async function (this: ChannelClient, item) {
+      const unit = await pay.call(this, item)
+      vi.spyOn(performance, 'now').mockImplementation(() => now() + silentMs)
+      interrupt.abort()
+      return new Promise(resolve => setImmediate(resolve, unit))
+    })
+    const once = { count: 1, rate: undefined, seconds: undefined, ahead: 1, out: undefined }
+    const paid = await withChannels(pair.whose, channels => payIn(channels, channel, once, interrupt.signal, () => {}))
+    expect(paid).toMatchObject({ paid: 1, served })
+  })
+
+  it('does not pass a bug off as the end of a run', async () => {
+    const pair = await Pair.start()
+    await pair.open(100)
+    vi.spyOn(ChannelClient.prototype, 'pay').mockRejectedValue(new TypeError())
+    await expect(pair.pay(1)).rejects.toThrow(TypeError)
   })
 
   it('reports a vendor that never answers, also if the run has no number of payments to reach', async () => {
