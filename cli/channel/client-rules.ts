@@ -111,6 +111,9 @@ export interface ClientStep {
   readonly effects: readonly ClientEffect[]
 }
 
+/** How a client decides: `stepClient`, or what an experiment wraps around it. */
+export type ClientRule = typeof stepClient
+
 const still = (state: ClientState, ...effects: ClientEffect[]): ClientStep => ({ state, effects })
 
 /** The item of payment 0, and of units that need no name. */

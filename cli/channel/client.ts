@@ -18,12 +18,12 @@ import {
   type ClientContext,
   type ClientEffect,
   type ClientEvent,
+  type ClientRule,
   type ClientState,
   contentOf,
   newClient,
   resumedClient,
   startPayment,
-  stepClient,
 } from './client-rules.ts'
 import { channelLimits } from './limits.ts'
 import { type ClientMessage, decodeVendorMessage, encodeMessage } from './messages.ts'
@@ -96,21 +96,16 @@ export interface ChannelClientOptions {
   readonly ahead?: number
   /** Returns block time, as far as it is known. */
   readonly now: () => number
-  /** Gets the claim that ends the channel, and again after a restart. */
-  readonly onClaim: (claim: ChannelClaim) => void
-  /** Gets every unit that arrives, including those paid for before a restart. */
-  readonly onUnit?: (unit: Unit) => void
+  /** A unit has arrived, which may have been paid for before a restart. */
+  readonly onUnit?: () => void
   /**
    * Gets the units of each turn, if any, before the store counts them as served: the vendor sends only the last few again.
    * Once it has failed it must go on failing, because nothing of that turn was stored.
    */
   readonly keep?: (units: readonly Unit[]) => Promise<void>
-  /** The vendor broke a rule or refuses something. */
-  readonly onFault?: (reason: string) => void
   /** The stream to the vendor broke; it reconnects by itself. */
   readonly onDown?: () => void
-  /** Decides what to do; by default the rules of an honest client. */
-  readonly step?: typeof stepClient
+  readonly step: ClientRule
 }
 
 /** A unit that was paid for and arrived. */
@@ -189,7 +184,6 @@ export class ChannelClient {
       const state = resumedClient(context, start, last, progress?.count ?? 0, progress?.phase ?? 'open')
       const client = new ChannelClient(options, context, state)
       client.#claim = progress?.claim
-      if (progress?.claim) options.onClaim(progress.claim)
       return client
     }
     const first = startPayment(context)
@@ -340,7 +334,7 @@ export class ChannelClient {
         this.#unheard -= 1
       }
       if (event.type === 'pay' || event.type === 'received') this.#activeAt = performance.now()
-      const step = (this.#options.step ?? stepClient)(this.#context, this.#state, event)
+      const step = this.#options.step(this.#context, this.#state, event)
       this.#state = step.state
       effects.push(...step.effects.filter(({ type }) => !wanted || type !== 'refuse'))
       if (!wanted) continue
@@ -407,20 +401,17 @@ export class ChannelClient {
         }
         return
       case 'content': {
-        const unit = { index: effect.index, content: effect.content }
-        const { index } = unit
-        this.#options.onUnit?.(unit)
-        this.#coming.get(index)?.resolve(unit)
+        const { index, content } = effect
+        this.#options.onUnit?.()
+        this.#coming.get(index)?.resolve({ index, content })
         this.#coming.delete(index)
         return
       }
       case 'claim':
         this.#claim = effect.claim
         for (const { resolve } of this.#closing.splice(0)) resolve(effect.claim)
-        this.#options.onClaim(effect.claim)
         return
       case 'fault':
-        this.#options.onFault?.(effect.reason)
         // includes those who wait for room, because there may never be any
         this.#giveUp(new MupibError('refused', `the vendor does not go on: ${effect.reason}`, { hint: this.#wayOut() }))
         return

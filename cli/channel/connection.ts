@@ -7,9 +7,7 @@ import { toMupibError } from '../shared/errors.ts'
 import { ChannelClient, type ChannelClientOptions } from './client.ts'
 import type { WalletChannels } from './wallet-channels.ts'
 
-export interface ConnectionOptions
-  extends Pick<ChannelClientOptions, 'ahead' | 'step' | 'keep' | 'onUnit' | 'onFault'> {
-  readonly onClaim?: ChannelClientOptions['onClaim']
+export interface ConnectionOptions extends Pick<ChannelClientOptions, 'ahead' | 'keep' | 'onUnit'> {
   /** The vendor says that the channel is settled, so stop looking for the vendor. */
   readonly onSettled?: (error: unknown) => void
 }
@@ -44,7 +42,7 @@ export class ChannelConnection {
     multiaddrs: readonly string[],
     options: ConnectionOptions,
   ): Promise<ChannelConnection> {
-    const { home, store } = channels
+    const { home, store, step } = channels
     const { onSettled: _, ...hooks } = options
     const peerId = peerIdFromPublicKey(channels.terms(channel).vendor)
     let connection: ChannelConnection | undefined
@@ -53,7 +51,7 @@ export class ChannelConnection {
       channel,
       key: home.key,
       now: Date.now,
-      onClaim: () => {},
+      step,
       onDown: () => {
         if (connection) connection.#relocate()
       },

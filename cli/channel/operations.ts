@@ -13,6 +13,7 @@ import { atMost } from '../shared/timers.ts'
 import type { VendorChannelShown } from '../vendor/channels.ts'
 import { openVendorHome, vendorFolder } from '../vendor/home.ts'
 import { openWalletHome } from '../wallet/home.ts'
+import type { ClientRule } from './client-rules.ts'
 import { hasLapsed } from './limits.ts'
 import { closeWithoutVendor, closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
 import type { Reputation } from './relays.ts'
@@ -28,17 +29,19 @@ import {
 export interface Whose {
   readonly dir: string
   readonly user: string | undefined
+  /** Decides in the channels; by default the rules of an honest client. */
+  readonly step?: ClientRule
 }
 
 /** Does something with a wallet's channels until it is done or interrupted. */
 export function withChannels<T>(
-  { dir, user }: Whose,
+  { dir, user, step }: Whose,
   work: (channels: WalletChannels, interrupted: AbortSignal) => Promise<T>,
 ): Promise<T> {
   return interruptible(async interrupted => {
     const ending = new AbortController()
     const signal = AbortSignal.any([ending.signal, interrupted])
-    const channels = await WalletChannels.open(openWalletHome(dir, user), signal).catch(inUse)
+    const channels = await WalletChannels.open(openWalletHome(dir, user), signal, step).catch(inUse)
     try {
       return await work(channels, interrupted)
     } finally {

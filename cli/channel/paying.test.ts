@@ -17,7 +17,7 @@ it('waits for a vendor’s consent to a close as long as units that were paid ah
   closeWithVendor(channels, zeroDigest, new AbortController().signal).catch(failed)
   for (let units = 0; units < 3; units++) {
     await vi.advanceTimersByTimeAsync(14_000)
-    await open.mock.calls[0]![3].onUnit?.({} as never)
+    await open.mock.calls[0]![3].onUnit?.()
   }
   expect(failed).not.toHaveBeenCalled()
   await vi.advanceTimersByTimeAsync(15_000)

@@ -167,8 +167,8 @@ export async function closeWithoutVendor(
   channel: Digest,
   signal: AbortSignal,
 ): Promise<ChannelClaim> {
-  const { store, home } = channels
-  const client = await ChannelClient.load({ store, channel, key: home.key, now: Date.now, onClaim: () => {} })
+  const { store, home, step } = channels
+  const client = await ChannelClient.load({ store, channel, key: home.key, now: Date.now, step })
   try {
     // no vendor can object to a wallet that is offline, or has a wrong clock or an expired certificate
     await channels.ask(channel)

@@ -45,7 +45,7 @@ class World {
   readonly vendorDisk: MemoryDatabase = createMemoryDatabase()
   readonly clientDisk: MemoryDatabase = createMemoryDatabase()
   readonly served: number[] = []
-  readonly claims = { client: [] as ChannelClaim[], vendor: [] as ChannelClaim[] }
+  readonly claims: ChannelClaim[] = []
   readonly faults: string[] = []
   readonly options: Partial<ChannelVendorOptions>
   state: ChannelState | undefined = 'open'
@@ -81,7 +81,7 @@ class World {
         this.served.push(index)
         return Uint8Array.of(index & 255)
       },
-      onClaim: (_channel, claim) => this.claims.vendor.push(claim),
+      onClaim: (_channel, claim) => this.claims.push(claim),
       ...this.options,
     })
     await this.#vendor.start()
@@ -124,10 +124,12 @@ class World {
       channel: this.channel,
       key: clientKey,
       ahead,
-      step,
+      step: (...given) => {
+        const next = step(...given)
+        this.faults.push(...next.effects.flatMap(effect => (effect.type === 'fault' ? effect.reason : [])))
+        return next
+      },
       now: () => 0,
-      onClaim: claim => this.claims.client.push(claim),
-      onFault: reason => this.faults.push(reason),
     })
     const { client } = this
     toStop.push(() => client.stop())
@@ -180,7 +182,7 @@ describe('a channel over streams', () => {
     const claim = await world.client.close()
     expect(claim).toMatchObject({ form: 'joint', index: 30 })
     expect(verifyClaim(world.channel, world.terms, claim)).toBe(true)
-    expect(world.claims.vendor).toEqual([claim])
+    expect(world.claims).toEqual([claim])
     expect(world.served).toEqual(Array.from({ length: 30 }, (_, at) => at + 1))
     const store = world.vendorStore
     const suite = lockSuite('schnorr')
@@ -200,7 +202,7 @@ describe('a channel over streams', () => {
     await units
     expect(world.served).toHaveLength(21)
     expect(claim).toMatchObject({ form: 'joint', index: 21 })
-    expect(world.claims.vendor).toEqual([claim])
+    expect(world.claims).toEqual([claim])
   })
 
   it('delivers nothing again for a second hello on one stream', async () => {
@@ -234,7 +236,7 @@ describe('a channel over streams', () => {
     await world.vendor.ledger(world.channel, { state: 'closing', index: 1 })
     await world.crashVendor()
     await world.startVendor()
-    expect(world.claims.vendor).toMatchObject([{ index: 2 }, { index: 2 }])
+    expect(world.claims).toMatchObject([{ index: 2 }, { index: 2 }])
   })
 
   it('has its locks checked after each wait, although no batch gets full', async () => {
@@ -325,7 +327,7 @@ describe('a channel over streams', () => {
     const refused = expect(world.pay(1)).rejects.toThrow('closed')
     await eventually(() => expect(waiting).toHaveBeenCalled())
     await world.vendor.ledger(world.channel, { state: 'closing', index: 0 })
-    expect([world.claims.vendor, world.served]).toMatchObject([[{ index: 2 }], [1, 2]])
+    expect([world.claims, world.served]).toMatchObject([[{ index: 2 }], [1, 2]])
     await refused
   })
 
@@ -346,8 +348,8 @@ describe('a channel over streams', () => {
       return event.type === 'pay' ? { ...next, effects: [...next.effects, { type: 'send', message: junk }] } : next
     })
     await world.pay(8).catch(() => {})
-    await eventually(() => expect(world.claims.vendor).toHaveLength(1))
-    expect(world.claims.vendor).toMatchObject([{ index: 1 }])
+    await eventually(() => expect(world.claims).toHaveLength(1))
+    expect(world.claims).toMatchObject([{ index: 1 }])
   })
 
   it('takes no turn for a stream that goes on after the settlement', async () => {
@@ -457,8 +459,6 @@ describe('a channel over streams', () => {
     expect(claim).toMatchObject({ form: 'joint', index: 12 })
     await world.crashClient()
     await world.startClient()
-    // the claim is sent again after a restart
-    expect(world.claims.client).toEqual([claim, claim])
     expect([await world.client.close(), await world.client.closeAlone()]).toEqual([claim, claim])
   })
 
@@ -503,7 +503,7 @@ describe('a channel over streams', () => {
     await world.vendor.ledger(world.channel, { state: 'open', index: 0 })
     await world.pay(1)
     await world.vendor.ledger(world.channel, { state: 'closing', index: 4 })
-    expect(world.claims.vendor).toMatchObject([{ form: 'vendor', index: 6 }])
+    expect(world.claims).toMatchObject([{ form: 'vendor', index: 6 }])
     const later = world.client.pay(noItem)
     later.catch(() => {})
     await eventually(() => expect(world.faults).toEqual(['closed']))
@@ -511,7 +511,7 @@ describe('a channel over streams', () => {
     // an answer about an earlier state changes nothing
     await world.vendor.ledger(world.channel, { state: 'closing', index: 4 })
     await world.vendor.ledger(world.channel, { state: 'settled', index: 6 })
-    expect(world.claims.vendor).toHaveLength(1)
+    expect(world.claims).toHaveLength(1)
   })
 
   it('serves no channel of a key that the vendor no longer has, because it could not claim it', async () => {
@@ -597,14 +597,14 @@ describe('a channel over streams', () => {
     expect(await world.vendor.progress(world.channel)).toEqual(settled)
     await world.vendor.end(world.channel)
     // a channel that is resumed sends its claim again
-    expect(world.claims.vendor).toHaveLength(1)
+    expect(world.claims).toHaveLength(1)
   })
 
   it('leaves a close at what the vendor holds, or above it, to the window', async () => {
     const world = await ready()
     await world.pay(5)
     await world.vendor.ledger(world.channel, { state: 'closing', index: 5 })
-    expect(world.claims.vendor).toEqual([])
+    expect(world.claims).toEqual([])
     expect((await world.vendor.progress(world.channel))!.phase).toBe('closed')
   })
 
@@ -615,7 +615,7 @@ describe('a channel over streams', () => {
     expect(await world.client.closeAlone()).toMatchObject({ form: 'client', index: 7 })
     await world.startVendor()
     await world.vendor.end(world.channel)
-    const claim = world.claims.vendor.at(-1)!
+    const claim = world.claims.at(-1)!
     expect(claim).toMatchObject({ form: 'vendor', index: 7 })
     expect(claim.form === 'vendor' && checkClaim(world.terms, claim.index, claim.value)).toBe(true)
   })

@@ -23,6 +23,7 @@ import { isDigest } from '../shared/payment.ts'
 import { Counterparties, type OfferedChannels } from '../wallet/counterparties.ts'
 import type { WalletHome } from '../wallet/wallet.ts'
 import { draftChannel, type VendorPlace, vendorPlace } from './client.ts'
+import { type ClientRule, stepClient } from './client-rules.ts'
 import { channelLimits, hasLapsed } from './limits.ts'
 import { answerText, ChannelLedger, type Reputation } from './relays.ts'
 import { type CertifiedStatus, type ChannelStore, openChannelStore, type StoredChannel } from './store.ts'
@@ -83,16 +84,18 @@ export class WalletChannels {
   readonly home: WalletHome
   readonly store: ChannelStore
   readonly ledger: ChannelLedger
+  readonly step: ClientRule
   readonly #parties: Counterparties
   readonly #news: MemberNews
   readonly #ending: AbortSignal
   readonly #learning = new Turn()
 
-  private constructor(home: WalletHome, store: ChannelStore, news: MemberNews, ending: AbortSignal) {
+  private constructor(home: WalletHome, store: ChannelStore, news: MemberNews, ending: AbortSignal, step: ClientRule) {
     this.#news = news
     this.#ending = ending
     this.home = home
     this.store = store
+    this.step = step
     const auditors = home.members.all('auditor').map(({ name }) => name)
     this.ledger = new ChannelLedger(home, home.own.bank, auditors, ending, news)
     this.#parties = new Counterparties(home, news, ending)
@@ -102,12 +105,12 @@ export class WalletChannels {
    * Opens a wallet's channels. Throws what opening a store throws, such as `store_locked` while another command uses
    * them.
    */
-  static async open(home: WalletHome, ending: AbortSignal): Promise<WalletChannels> {
+  static async open(home: WalletHome, ending: AbortSignal, step = stepClient): Promise<WalletChannels> {
     const store = await openChannelStore(home)
     try {
       const { bank, auditor } = home.own
       const news = await MemberNews.open({ home, database: store.database, bank, auditors: [auditor] })
-      return new WalletChannels(home, store, news, ending)
+      return new WalletChannels(home, store, news, ending, step)
     } catch (error) {
       return abandon(error, store)
     }

@@ -1,22 +1,24 @@
-// A user who pays a till through channels, one after the other, honestly or not. After a restart it continues.
+// A user who pays a till through channels, one after the other, honestly or not. It does what the commands `channel …` do,
+// each time on a store that is opened anew, and repeats what fails. After a restart it continues.
 import { setTimeout as pause } from 'node:timers/promises'
-import type { ChannelClient } from '../../../cli/channel/client.ts'
-import { noItem, stepClient } from '../../../cli/channel/client-rules.ts'
-import { ChannelConnection } from '../../../cli/channel/connection.ts'
+import { type ClientRule, stepClient } from '../../../cli/channel/client-rules.ts'
 import { channelLimits } from '../../../cli/channel/limits.ts'
-import { isUnopened, type WalletChannels } from '../../../cli/channel/wallet-channels.ts'
+import { closeChannel, showChannels, type Whose, withChannels } from '../../../cli/channel/operations.ts'
+import { payIn } from '../../../cli/channel/paying.ts'
+import type { ClientChannelShown, WalletChannels } from '../../../cli/channel/wallet-channels.ts'
 import { identityOf } from '../../../cli/shared/actor-home.ts'
-import { toMupibError } from '../../../cli/shared/errors.ts'
 import { signedCall } from '../../../cli/shared/http.ts'
 import { CertificateChecks } from '../../../cli/shared/identity.ts'
-import { aborted } from '../../../cli/shared/interrupt.ts'
 import { serviceNamed } from '../../../cli/shared/services.ts'
+import type { WalletHome } from '../../../cli/wallet/wallet.ts'
+import { following } from '../../../node/deadline.ts'
+import { withResolvers } from '../../../node/with-resolvers.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
+import type { MupibError } from '../../../proto/errors.ts'
 import type { Digest } from '../../../proto/hash.ts'
 import type { Seen } from '../../experiments/history.ts'
 import type { Manifest } from '../../experiments/manifest.ts'
-import type { ClientRule } from '../dishonest/behaviour.ts'
-import { dishonestClients, reopeningClients } from '../dishonest/index.ts'
+import { dishonestClients, replayingClients } from '../dishonest/index.ts'
 import { unlessBug } from '../shopper.ts'
 
 /** The instructions for a client. */
@@ -36,18 +38,16 @@ export type ChannelSeen =
 const retryMs = 300
 /** Longer than a wallet relies on an offer and on its news of members. */
 const patienceMs = 15_000
-/** Answers after which an opening is not tried again. */
+/** A bank's answers after which an opening is not tried again. */
 const neverOpened: readonly string[] = [
   'insufficient_funds',
   'blocked',
   'too_many',
   'no_account',
   'wrong_role',
-  'channel_terms',
   'bad_input',
   'wrong_network',
   'too_late',
-  'already_settled',
 ]
 /** Answers after which a claim is not carried again. */
 const neverTaken: readonly string[] = [
@@ -60,33 +60,35 @@ const neverTaken: readonly string[] = [
   'too_many',
 ]
 
+/** Returns whether a failure ends the attempts. */
+type IsFinal = (failure: MupibError) => boolean
+
 export class ChannelShopper {
-  readonly #channels: WalletChannels
+  readonly #home: WalletHome
+  readonly #whose: Whose
   readonly #order: ChannelOrder
   readonly #see: (seen: ChannelSeen) => void
   readonly #signal: AbortSignal
-  readonly #rule: ClientRule
+  /** Gets the claim with which a dishonest rule ends the channel in which it is paying. */
+  #cheated = withResolvers<ChannelClaim>()
 
-  constructor(channels: WalletChannels, order: ChannelOrder, see: (seen: ChannelSeen) => void, signal: AbortSignal) {
-    this.#channels = channels
+  constructor(home: WalletHome, order: ChannelOrder, see: (seen: ChannelSeen) => void, signal: AbortSignal) {
+    this.#home = home
     this.#order = order
     this.#see = see
     this.#signal = signal
     const { client } = order.load
-    this.#rule = client === 'honest' ? stepClient : dishonestClients[client](stepClient)
-  }
-
-  #denied(channel: Digest, by: string, code: string): void {
-    this.#see({ type: 'denied', channel, party: this.#channels.home.name, by, code })
+    const rule = client === 'honest' ? stepClient : dishonestClients[client](stepClient)
+    this.#whose = { dir: home.dir, user: undefined, step: this.#watched(rule) }
   }
 
   /** Resolves when all channels are over; rejects when the signal aborts. */
   async run(): Promise<void> {
-    const { store } = this.#channels
-    const known = await store.channels()
+    const known = (await this.#repeatWith(({ store }) => store.channels()))!
     // it may have died before it told of the last
     for (const channel of known) this.#tell(channel)
-    for (const channel of known) if (await this.#isOpen(channel)) await this.#use(channel, false)
+    for (const { channel, state } of known.length > 0 ? await this.#show(known.length) : [])
+      if (state !== 'settled' && state !== 'lapsed') await this.#use(channel, false)
     for (let begun = known.length; begun < this.#order.load.each; begun++) {
       const channel = await this.#draft()
       if (channel) await this.#use(channel, true)
@@ -94,17 +96,13 @@ export class ChannelShopper {
     this.#see({ type: 'over' })
   }
 
-  /** Returns false if a channel is settled or was not opened in time. Asks about a draft, as `channel show` does. */
-  async #isOpen(channel: Digest): Promise<boolean> {
-    const { store } = this.#channels
-    if (!store.certified(channel)) await this.#tryForAWhile(() => this.#channels.ask(channel), isUnopened)
-    const certified = store.certified(channel)
-    return certified ? certified.status.state !== 'settled' : Date.now() < this.#channels.terms(channel).openBy
-  }
-
-  async #use(channel: Digest, isNew: boolean): Promise<void> {
-    this.#signal.throwIfAborted()
-    if (await this.#opened(channel, isNew)) await this.#pay(channel)
+  /** Asks again for a while if nobody has answered for a draft, which may be open. */
+  async #show(stored: number): Promise<ClientChannelShown[]> {
+    for (const isTired = tiring(); ; await pause(retryMs, undefined, { signal: this.#signal })) {
+      const gaps: string[] = []
+      const shown = (await this.#repeat(() => showChannels(this.#whose, gap => gaps.push(gap))))!
+      if (gaps.length === 0 || shown.filter(({ status }) => status).length === stored || isTired()) return shown
+    }
   }
 
   /** Returns undefined if the till stays away or at another bank, or a certificate stays dead. */
@@ -112,152 +110,149 @@ export class ChannelShopper {
     const { load, till } = this.#order
     const { suite, payments, lasts: expiresInMs, window: windowMs } = load
     const wanted = { vendor: till, suite, unit: BigInt(load.unit), payments, expiresInMs, windowMs }
-    const channel = await this.#tryForAWhile(() => this.#channels.draft(wanted))
+    const channel = await this.#repeatWith(channels => channels.draft(wanted), tiring())
     if (channel) this.#tell(channel)
     return channel
+  }
+
+  async #use(channel: Digest, isNew: boolean): Promise<void> {
+    const opened = await this.#open(channel, isNew)
+    if (!opened) return
+    const { client } = this.#order.load
+    if (replayingClients.has(client)) await this.#replayClaim(channel)
+    const isLate = (): boolean => Date.now() >= opened.expiry - channelLimits.expiryMarginMs
+    const isEnded: IsFinal = ({ code }) => code === 'refused' || code === 'already_settled'
+    await this.#repeatWith(
+      channels => this.#pay(channels, channel),
+      failure => isEnded(failure) || isLate(),
+    )
+    const isRefused = this.#refusal(channel, neverTaken, 'bank')
+    const close = (alone: boolean) =>
+      this.#repeat(
+        () => closeChannel(this.#whose, channel, { alone, wait: true }),
+        failure => isRefused(failure) || isEnded(failure) || (!alone && isLate()),
+      )
+    const settled = (!isLate() && (await close(false))) || (await close(true))
+    if (!settled) await this.#repeatWith(channels => channels.settled(channel))
+    if (replayingClients.has(client)) await this.#replayOpening(channel)
+  }
+
+  /** Returns undefined if the channel never opens, or is settled. */
+  #open(channel: Digest, isNew: boolean): Promise<ClientChannelShown | undefined> {
+    let attempts = isNew ? 0 : 1
+    const byBank = this.#refusal(channel, neverOpened, 'bank')
+    // only the till finds fault with terms that were made for it
+    const byTill = this.#refusal(channel, ['channel_terms'], this.#order.till)
+    return this.#repeatWith(
+      channels =>
+        (attempts++ === 0 ? channels.begin(channel) : channels.resume(channel)).catch(error => {
+          // this till may never serve it, but the channel is open and has to end
+          const { code, fields } = unlessBug(error)
+          const isUnserved = code === 'refused' || (fields.fault ?? code) === 'certificate_dead'
+          if (isUnserved && channels.store.certified(channel)) return channels.shown(channel)
+          throw error
+        }),
+      failure => failure.code === 'already_settled' || byTill(failure) || byBank(failure),
+    )
+  }
+
+  /** A cheat submits its claim while its stream is up, or the till would drop the work that is meant to keep it busy. */
+  async #pay(channels: WalletChannels, channel: Digest): Promise<void> {
+    const { rate, ahead } = this.#order.load
+    const options = { rate, ahead, count: undefined, seconds: undefined, out: undefined }
+    const over = following(this.#signal)
+    this.#cheated = withResolvers()
+    const paying = payIn(channels, channel, options, over.signal, () => {}).then(() => undefined)
+    try {
+      const claim = await Promise.race([this.#cheated.promise, paying])
+      if (!claim) return
+      await channels.ledger.close(channel, channels.terms(channel), claim)
+      await channels.settled(channel)
+    } finally {
+      over.abort()
+      await paying
+    }
+  }
+
+  /** Submits the claim that has ended another channel, if there is one. */
+  #replayClaim(channel: Digest): Promise<void> {
+    return this.#repeatWith(
+      async channels => {
+        const { store, ledger } = channels
+        const others = (await store.channels()).filter(other => other !== channel)
+        const [claim] = others.flatMap(other => store.progress(other)?.claim ?? [])
+        if (claim) await ledger.close(channel, channels.terms(channel), claim)
+      },
+      this.#refusal(channel, neverTaken, 'bank'),
+    )
+  }
+
+  /** Submits the opening of a settled channel once more, through an auditor. */
+  #replayOpening(channel: Digest): Promise<void> {
+    const home = this.#home
+    const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots), signal: this.#signal }
+    return this.#repeat(
+      async () => {
+        const auditor = serviceNamed(home.servicesFile, home.own.auditor, 'auditor')
+        const bank = serviceNamed(home.servicesFile, home.own.bank, 'bank')
+        const shown = await signedCall<Shown>(caller, bank, 'GET', `/channels/${channel}`)
+        await signedCall(caller, auditor, 'POST', '/channels', { terms: shown.terms, ...shown.signatures })
+      },
+      this.#refusal(channel, ['already_known', 'already_settled', 'not_found'], 'auditor'),
+    )
+  }
+
+  /** Repeats a call until it succeeds. Returns undefined after a failure that is final. Throws bugs. */
+  async #repeat<T>(work: () => Promise<T>, isFinal: IsFinal = () => false): Promise<T | undefined> {
+    for (;;) {
+      // a command hears only of the interrupts that come while it runs
+      this.#signal.throwIfAborted()
+      try {
+        return await work()
+      } catch (error) {
+        this.#signal.throwIfAborted()
+        if (isFinal(unlessBug(error))) return undefined
+      }
+      await pause(retryMs, undefined, { signal: this.#signal })
+    }
+  }
+
+  #repeatWith<T>(work: (channels: WalletChannels) => Promise<T>, isFinal?: IsFinal): Promise<T | undefined> {
+    return this.#repeat(() => withChannels(this.#whose, work), isFinal)
+  }
+
+  /** Gives up at one of these codes, and writes it down. */
+  #refusal(channel: Digest, codes: readonly string[], by: string): IsFinal {
+    return ({ code }) => {
+      if (codes.includes(code)) this.#denied(channel, by, code)
+      return codes.includes(code)
+    }
+  }
+
+  /** Returns the same rule, but writes down units and the till's refusals, and passes a cheat's claim on. */
+  #watched(rule: ClientRule): ClientRule {
+    return (context, before, event) => {
+      const { channel } = context
+      if (event.type === 'received' && event.message.type === 'refused')
+        this.#denied(channel, this.#order.till, event.message.reason)
+      const step = rule(context, before, event)
+      const { made, served: arrived } = step.state
+      if (made > before.made || arrived > before.served) this.#see({ type: 'units', channel, made, arrived })
+      const ending = step.effects.find(effect => effect.type === 'claim')
+      if (ending && this.#order.load.client !== 'honest') this.#cheated.resolve(ending.claim)
+      return step
+    }
   }
 
   #tell(channel: Digest): void {
     const { load, till } = this.#order
     const behaviours = { clientIs: load.client, tillIs: load.vendor, ahead: load.ahead }
     const terms = { unit: String(load.unit), paymentsMax: load.payments }
-    this.#see({ type: 'channel', channel, client: this.#channels.home.name, till, ...behaviours, ...terms })
+    this.#see({ type: 'channel', channel, client: this.#home.name, till, ...behaviours, ...terms })
   }
 
-  /** Repeats a call until it succeeds. Returns undefined after a failure that is final. */
-  async #repeat<T>(work: () => Promise<T>, isFinal: (error: unknown) => boolean): Promise<T | undefined> {
-    for (;;) {
-      try {
-        return await work()
-      } catch (error) {
-        if (isFinal(error)) return undefined
-      }
-      await pause(retryMs, undefined, { signal: this.#signal })
-    }
-  }
-
-  /** Gives up only at one of these codes, and tells `refused` of it. */
-  #insist<T>(final: readonly string[], refused: (code: string) => void, work: () => Promise<T>) {
-    return this.#repeat(work, error => {
-      const { code } = toMupibError(error)
-      if (code === 'bug') throw error
-      if (!final.includes(code)) return false
-      refused(code)
-      return true
-    })
-  }
-
-  /** For a call that may never succeed. */
-  #tryForAWhile<T>(work: () => Promise<T>, isFinal = (_: Error): boolean => false): Promise<T | undefined> {
-    const endsAt = performance.now() + patienceMs
-    return this.#repeat(work, error => isFinal(unlessBug(error)) || performance.now() > endsAt)
-  }
-
-  async #opened(channel: Digest, isNew: boolean): Promise<boolean> {
-    let attempts = isNew ? 0 : 1
-    const opened = await this.#insist(
-      neverOpened,
-      code => {
-        // only the till finds fault with terms that were made for it
-        if (code !== 'already_settled')
-          this.#denied(channel, code === 'channel_terms' ? this.#order.till : 'bank', code)
-      },
-      () =>
-        (attempts++ === 0 ? this.#channels.begin(channel) : this.#channels.goOn(channel)).catch(error => {
-          // a revoked till will never serve it, but the channel is open and has to end
-          const certified = this.#channels.store.certified(channel)
-          const { code, fields } = toMupibError(error)
-          if (certified && (fields.fault ?? code) === 'certificate_dead') return certified
-          throw error
-        }),
-    )
-    return opened !== undefined
-  }
-
-  async #pay(channel: Digest): Promise<void> {
-    const over = new AbortController()
-    const until = AbortSignal.any([over.signal, this.#signal])
-    const { load } = this.#order
-    const { expiry } = this.#channels.terms(channel)
-    // a till that is away is asked again, and the channel ends in time all the same
-    const { multiaddrs } = await this.#channels.listening(channel).catch(() => ({ multiaddrs: [] }))
-    let arrived = 0
-    let client: ChannelClient | undefined
-    const connection = await ChannelConnection.open(this.#channels, channel, multiaddrs, {
-      ahead: load.ahead,
-      step: this.#watched(channel, until),
-      onClaim: claim => this.#carry(channel, claim, until),
-      onUnit: ({ index }) => {
-        arrived = Math.max(arrived, index)
-        if (client) this.#see({ type: 'units', channel, made: client.made, arrived })
-      },
-      onFault: () => void client?.closeAlone().catch(() => {}),
-    })
-    const paying = connection.client
-    client = paying
-    // as a user would whose vendor is silent, in time for the ledger
-    const endMs = expiry - channelLimits.expiryMarginMs - Date.now()
-    const expiring = setTimeout(() => void paying.closeAlone().catch(() => {}), Math.max(0, endMs) + 1)
-    try {
-      const ending = payAll(paying, load, until)
-      await this.#insist(
-        [],
-        () => {},
-        () => this.#channels.settled(channel),
-      )
-      over.abort()
-      await ending
-      this.#see({ type: 'units', channel, made: paying.made, arrived: Math.max(arrived, paying.served) })
-    } finally {
-      over.abort()
-      clearTimeout(expiring)
-      await connection.stop()
-    }
-    if (reopeningClients.has(load.client)) await this.#reopen(channel)
-  }
-
-  /** The client's rule, with every refusal of the till written down; what a dishonest one claims is no end of its channel. */
-  #watched(channel: Digest, until: AbortSignal): ClientRule {
-    return (context, state, event) => {
-      if (event.type === 'received' && event.message.type === 'refused')
-        this.#denied(channel, this.#order.till, event.message.reason)
-      const step = this.#rule(context, state, event)
-      if (this.#order.load.client === 'honest') return step
-      const effects = step.effects.filter(effect => {
-        if (effect.type === 'claim') this.#carry(channel, effect.claim, until)
-        return effect.type !== 'claim'
-      })
-      return { ...step, effects }
-    }
-  }
-
-  #carry(channel: Digest, claim: ChannelClaim, until: AbortSignal): void {
-    const { ledger, terms } = { ledger: this.#channels.ledger, terms: this.#channels.terms(channel) }
-    const carrying = this.#insist(
-      neverTaken,
-      code => this.#denied(channel, 'bank', code),
-      async () => {
-        if (!until.aborted) await ledger.close(channel, terms, claim)
-      },
-    )
-    // once the channel is settled nobody needs to know
-    carrying.catch(() => {})
-  }
-
-  /** Has the opening of a channel that is settled carried once more, by an auditor. */
-  async #reopen(channel: Digest): Promise<void> {
-    const { home } = this.#channels
-    const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots), signal: this.#signal }
-    const auditor = serviceNamed(home.servicesFile, home.own.auditor, 'auditor')
-    const bank = serviceNamed(home.servicesFile, home.own.bank, 'bank')
-    await this.#insist(
-      ['already_known', 'already_settled', 'not_found'],
-      code => this.#denied(channel, 'auditor', code),
-      async () => {
-        const shown = await signedCall<Shown>(caller, bank, 'GET', `/channels/${channel}`)
-        await signedCall(caller, auditor, 'POST', '/channels', { terms: shown.terms, ...shown.signatures })
-      },
-    )
+  #denied(channel: Digest, by: string, code: string): void {
+    this.#see({ type: 'denied', channel, party: this.#home.name, by, code })
   }
 }
 
@@ -266,28 +261,8 @@ interface Shown {
   readonly signatures: Readonly<Record<'client' | 'vendor' | 'bank', string>>
 }
 
-/** Pays at a rate, at most `ahead` units before they have come, and closes at the end. */
-async function payAll(
-  client: ChannelClient,
-  { rate, payments, ahead }: ChannelOrder['load'],
-  until: AbortSignal,
-): Promise<void> {
-  const gone = aborted(until)
-  const isOpen = (): boolean => !until.aborted && client.phase === 'open'
-  let underWay = 0
-  try {
-    for (let begun = client.made; isOpen() && begun < payments; begun++) {
-      await pause(1_000 / rate, undefined, { signal: until })
-      underWay += 1
-      const paying = client.pay(noItem).finally(() => {
-        underWay -= 1
-      })
-      // what nobody waits for fails again at the close
-      paying.catch(() => {})
-      if (underWay >= ahead) await Promise.race([paying, gone])
-    }
-    if (isOpen()) await Promise.race([client.close(), gone])
-  } catch {
-    // the channel ends another way, or was refused: the ledger tells
-  }
+/** Returns a test for whether a user who begins now has run out of patience. */
+function tiring(): () => boolean {
+  const endsAt = performance.now() + patienceMs
+  return () => performance.now() > endsAt
 }

@@ -2,7 +2,6 @@
 // file in its folder holds its instructions; it appends its observations to another, one per line.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { WalletChannels } from '../../../cli/channel/wallet-channels.ts'
 import { readJson } from '../../../cli/shared/files.ts'
 import { aborted, interruptible } from '../../../cli/shared/interrupt.ts'
 import { removeRunFile, writeRunFile } from '../../../cli/shared/run-file.ts'
@@ -22,17 +21,16 @@ export function runChannelClient(folder: string): Promise<void> {
     const order = readJson(orderFileOf(folder), 'bad_config') as ChannelOrder
     const see = (seen: ChannelSeen): void =>
       fs.appendFileSync(seenFileOf(folder), `${JSON.stringify({ time: Date.now(), ...seen })}\n`)
-    const channels = await WalletChannels.open(openWalletHome(folder), signal)
+    const home = openWalletHome(folder)
     const run = { pid: process.pid, startedAt: new Date().toISOString(), peerId: '', multiaddrs: [], http: '' }
     writeRunFile(runFile, run)
     try {
-      await new ChannelShopper(channels, order, see, signal).run()
+      await new ChannelShopper(home, order, see, signal).run()
       await aborted(signal)
     } catch (error) {
       // the next start continues
       if (!signal.aborted) throw error
     } finally {
-      await channels.close()
       removeRunFile(runFile)
     }
   })

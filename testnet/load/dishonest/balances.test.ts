@@ -56,8 +56,8 @@ const dishonestVendor: Readonly<Record<Exclude<VendorBehaviour, 'honest'>, Outco
 
 const unit = 5n
 const payments = 8
-/** Who vanishes is given up 10 s before a channel expires. */
-const lasts = '24s'
+/** Who vanishes is given up 10 s before a channel expires. The others need not hurry. */
+const lastsFor = ({ waits }: Outcome): string => (waits ? '24s' : '90s')
 /** For a vendor to hear of an old close and to answer it, on a machine that has all these processes to run. */
 const window = '5s'
 
@@ -69,8 +69,8 @@ interface Pair extends ChannelGroup {
 /** A till and a client of their own for every behaviour, so that a balance tells of one behaviour alone. */
 function pairs(): Pair[] {
   const pair = (side: 'client' | 'vendor', behaviour: string, outcome: Outcome): Pair => {
-    const channels = { count: 1, each: outcome.each ?? 1, rate: 40, payments, unit: Number(unit), window, lasts }
-    const load = { channels: { ...channels, [side]: behaviour } }
+    const channels = { count: 1, each: outcome.each ?? 1, rate: 40, payments, unit: Number(unit), window }
+    const load = { channels: { ...channels, lasts: lastsFor(outcome), [side]: behaviour } }
     const { channels: parsed } = manifestSchema.parse({ name: 'x', title: 'x', load }).load
     const name = `${side}-${behaviour}`
     return { name, outcome, load: parsed!, till: `till-${name}`, clients: [`buyer-${name}`] }

@@ -1,11 +1,9 @@
 // What a dishonest party of a channel is: a pure wrapper of the honest rules, which has its own keys only. One is made for each party, and sees all
 // of that party's channels.
-import type { ClientContext, ClientEvent, ClientState, ClientStep } from '../../../cli/channel/client-rules.ts'
+import type { ClientRule } from '../../../cli/channel/client-rules.ts'
 import type { VendorContext, VendorEvent, VendorState, VendorStep } from '../../../cli/channel/vendor-rules.ts'
 import type { ChannelTerms } from '../../../proto/channel/terms.ts'
 
-/** How a client decides: `stepClient`, or what stands around it. */
-export type ClientRule = (context: ClientContext, state: ClientState, event: ClientEvent) => ClientStep
 /** How a vendor decides: `stepVendor`, or what stands around it. */
 export type VendorRule = (context: VendorContext, state: VendorState, event: VendorEvent) => VendorStep
 

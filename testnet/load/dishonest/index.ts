@@ -31,5 +31,5 @@ export type VendorBehaviour = 'honest' | keyof typeof dishonestVendors
 /** Vendors that have each claim carried only after a whole dispute window. */
 export const lateVendors: ReadonlySet<VendorBehaviour> = new Set<VendorBehaviour>(['claims-late'])
 
-/** Clients that have the opening of a channel that is over carried once more, by another than their bank. */
-export const reopeningClients: ReadonlySet<ClientBehaviour> = new Set<ClientBehaviour>(['replays-channel'])
+/** Clients that submit the opening of a settled channel again, through an auditor, and its claim for their next channel. */
+export const replayingClients: ReadonlySet<ClientBehaviour> = new Set<ClientBehaviour>(['replays-channel'])

@@ -1,5 +1,8 @@
-// Vanishing client: once half of its units have arrived, it says nothing any more, to anybody.
+// Vanishing client: once half of its units have arrived, it says nothing more on its stream, and it never closes.
 import { type DishonestClient, turningPoint } from './behaviour.ts'
 
-export const vanishingClient: DishonestClient = honest => (context, state, event) =>
-  state.served >= turningPoint(context.terms) ? { state, effects: [] } : honest(context, state, event)
+export const vanishingClient: DishonestClient = honest => (context, state, event) => {
+  if (event.type === 'close' || event.type === 'close_alone')
+    return { state, effects: [{ type: 'refuse', reason: 'stopped' }] }
+  return state.served >= turningPoint(context.terms) ? { state, effects: [] } : honest(context, state, event)
+}
