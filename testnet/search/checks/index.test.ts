@@ -97,6 +97,10 @@ const channel: Seen = {
   ...{ type: 'channel', channel: 'c', client: 'alice', till: 'vendor-1', clientIs: 'honest', tillIs: 'honest' },
   ...{ ahead: 1, unit: '1', paymentsMax: 9 },
 }
+const closedAt = (index: number): Seen => ({
+  ...{ type: 'channelStatus', channel: 'c', state: 'settled', by: 'joint', contestedAt: undefined },
+  ...{ index, paid: `${index}`, returned: `${9 - index}` },
+})
 const fault = (action: ActionName, node: string, text = ''): Seen => ({
   ...{ type: 'fault', fault: 0, edge: 'begins' },
   ...{ action, nodes: [node], text },
@@ -217,21 +221,9 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
   [
     'drops no payment',
     'a low close',
-    isOver => [
-      channel,
-      { type: 'service', channel: 'c', made: 5, arrived: isOver ? 5 : 4, delivered: 5 },
-      {
-        type: 'channelStatus',
-        channel: 'c',
-        state: 'settled',
-        by: 'joint',
-        index: 4,
-        paid: '4',
-        returned: '5',
-        contestedAt: undefined,
-      },
-    ],
+    isOver => [channel, { type: 'service', channel: 'c', made: 5, arrived: isOver ? 5 : 4, delivered: 5 }, closedAt(4)],
   ],
+  ['after the last payment', 'one before', isOver => [channel, closedAt(isOver ? 8 : 9)]],
   [
     'comes to its end',
     'unless an auditor stays revoked',

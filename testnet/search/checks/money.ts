@@ -252,6 +252,21 @@ const nothingDropped: Checker = run => {
   return inquiry.finding()
 }
 
+/** F1: a client that gives up at the first trouble loses nothing, so no other check would notice it. */
+const paidToTheEnd: Checker = run => {
+  const inquiry = new Inquiry('F1', 'honest parties agree on a close only after the last payment')
+  const isCutShort = [...eventsOf(run, 'fault')].some(({ action }) => ['revoke', 'stealKey', 'renew'].includes(action))
+  const ends = new Map([...eventsOf(run, 'channelStatus')].map(status => [status.channel, status]))
+  for (const { channel, clientIs, tillIs, paymentsMax } of eventsOf(run, 'channel')) {
+    const end = ends.get(channel)
+    if (isCutShort || clientIs !== 'honest' || tillIs !== 'honest' || end?.by !== 'joint') continue
+    inquiry.checked += 1
+    if (end.index !== paymentsMax)
+      inquiry.broken(`channel ${brief(channel)} is closed at ${end.index} of ${paymentsMax}`)
+  }
+  return inquiry.finding()
+}
+
 /** I6: auditors have their time to redeem spent tokens before the bank keeps what is left. */
 const keptInTime: Checker = run => {
   const inquiry = new Inquiry('I6', 'the bank keeps the money of unspent tokens when auditors have had their time')
@@ -277,5 +292,6 @@ export const moneyCheckers = [
   duplicatesFounded,
   windowsKept,
   nothingDropped,
+  paidToTheEnd,
   keptInTime,
 ]
