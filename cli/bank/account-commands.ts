@@ -128,8 +128,21 @@ function addStatement(bank: Command): void {
 const statementText = ({ account, rows }: StatementOfJson): string =>
   `${account.role} ${account.name}, balance ${account.balance}\n${table(rows, rowColumns, 'nothing moved')}`
 
-function booksText({ entries, accounts, own, stolen, check, outstandingTokens }: BooksJson): string {
+function doubtedText(rows: BooksJson['doubtedChannels']): string {
+  const listed = table(rows, [
+    { head: 'client', cell: row => row.client ?? '(unknown)' },
+    { head: 'its key', cell: row => row.clientKey },
+    { head: 'vendor', cell: row => row.vendor ?? '(unknown)' },
+    { head: 'channels', cell: row => row.channels, right: true },
+    { head: 'open', cell: row => row.open, right: true },
+    { head: 'claimed', cell: row => row.claimed, right: true },
+  ])
+  return `Channels of a revoked key without escrow. A thief may have made them up: see "A key is stolen" in docs/operators.md.\n${listed}`
+}
+
+function booksText(books: BooksJson): string {
   // a bank of an earlier version may still be running
+  const { entries, accounts, own, stolen, doubtedChannels = [], check, outstandingTokens } = books
   const first = stolen?.publications[0]
   const head = pairs([
     ['entries', entries],
@@ -150,7 +163,8 @@ function booksText({ entries, accounts, own, stolen, check, outstandingTokens }:
     cell: (row: BooksJson['outstandingTokens'][number]) => row[name],
     right: true,
   }))
-  return `${head}\n\n${table(outstandingTokens.slice(-20), columns, 'no publications')}`
+  const doubted = doubtedChannels.length > 0 ? [doubtedText(doubtedChannels)] : []
+  return [head, ...doubted, table(outstandingTokens.slice(-20), columns, 'no publications')].join('\n\n')
 }
 
 function addBooks(bank: Command): void {

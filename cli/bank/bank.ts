@@ -74,6 +74,8 @@ export interface BankOptions {
   readonly recover?: boolean
   /** False turns away new orders and channels, while the operator books what an old copy lacks. */
   readonly spending?: boolean
+  /** It runs for one command of the operator, who may be in the middle of undoing a theft. */
+  readonly isForCommand?: boolean
   readonly log?: PartyLog
   /** Used instead of the home's store. */
   readonly database?: Database
@@ -130,7 +132,7 @@ export class Bank {
     context: Context,
     { client, book, follower }: { client: LedgerClient; book: MemberBook; follower: MemberFollower },
     sequences: Readonly<Record<SequenceKind, OwnSequence>>,
-    { policy }: Pick<BankOptions, 'policy'>,
+    { policy, isForCommand = false }: BankOptions,
   ) {
     this.home = context.home
     this.client = client
@@ -168,7 +170,7 @@ export class Bank {
     this.#returns = new Returns(context, this.#records)
     this.#redemptions = new Redemptions(context)
     this.#expiry = new Expiry(context)
-    this.#channels = new Channels(context, client)
+    this.#channels = new Channels(context, client, isForCommand || !context.allowsSpending)
     this.#reputations = new Reputations(context)
   }
 

@@ -6,6 +6,7 @@ import { isoTime } from '../../proto/time.ts'
 import { referenceBytesMax } from './account-store.ts'
 import { type AccountId, debitEvent, depositEvent } from './accounts.ts'
 import type { Context } from './context.ts'
+import { isDoubted } from './doubted-channels.ts'
 import { fundsError, noAccountError } from './errors.ts'
 
 /** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */
@@ -55,7 +56,8 @@ export async function bookCash(
     })
   if (outcome === 'insufficient_funds')
     throw fundsError(draft.balanceOf(key), amount, 'tokens and channels do not count: mupib bank statement USER')
-  if (kind === 'debit') await context.checkUnpledged(key, amount)
+  // a thief's channel must not protect the thief's deposit
+  if (kind === 'debit') await context.checkUnpledged(key, amount, file => !isDoubted(context, file))
   else if (outcome === 'too_large' || -draft.balanceOf('cash') > depositsMax)
     throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
   await context.write(draft.operations)

@@ -32,6 +32,7 @@ import { type AccountId, escrowEvent, moveEvent, type Posted, settleEvent } from
 import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
 import type { Context } from './context.ts'
+import { isDoubted, isOwed } from './doubted-channels.ts'
 import { fundsError, noAccountError } from './errors.ts'
 import { collectDebt } from './lost-tokens.ts'
 import { isFormerKey } from './reputation.ts'
@@ -47,6 +48,7 @@ export class Channels implements ChannelOwner {
   readonly book: ChannelBook
   readonly #context: Context
   readonly #client: LedgerClient
+  readonly #holdsDoubted: boolean
   /** Channels about which the ledger is being asked, or is about to be. */
   readonly #asking = new Set<Digest>()
   readonly #asks = new TurnOfEach<'due'>(askedAtOnce)
@@ -61,7 +63,9 @@ export class Channels implements ChannelOwner {
   #isRecovered = false
   #isStopped = false
 
-  constructor(context: Context, client: LedgerClient) {
+  /** With `holdsDoubted`, nobody is charged for a channel that may be a thief's. */
+  constructor(context: Context, client: LedgerClient, holdsDoubted: boolean) {
+    this.#holdsDoubted = holdsDoubted
     this.#context = context
     this.#client = client
     this.book = new ChannelBook(context, client, this)
@@ -79,7 +83,7 @@ export class Channels implements ChannelOwner {
     await this.#context.books.run(() => this.#settleAllLost())
     for await (const { channel } of channels.due()) {
       const file = channels.file(channel)!
-      this.#unsettled.note(file)
+      this.#note(file)
       // what was refused before this start may be taken now, as under a renewed certificate
       if ((file.status?.windowEnd ?? 0) < Date.now()) void this.#ask(channel)
     }
@@ -214,10 +218,22 @@ export class Channels implements ChannelOwner {
       if (file.status?.contestedAt !== undefined) this.#contested(draft, file)
     }
     await this.#context.write(draft.operations)
-    for (const { file } of changes) this.#unsettled.note(file)
-    // what has come back may be owed
-    await this.settleLost(changes.flatMap(({ payout }) => (payout ? [payout.client, payout.vendor] : [])))
+    for (const { file } of changes) this.#note(file)
+    await this.settleLost(changes.flatMap(change => this.#debtorsPaidBy(change)))
     if (changes.length > 0) await this.#alarm.set()
+  }
+
+  /** Returns who has got money from a change, and may owe it. The others may be named in any number of a thief's channels. */
+  #debtorsPaidBy({ file, payout }: ChannelChange): AccountId[] {
+    const { accounts, tokens } = this.#context
+    if (!payout || !accounts.entryOf('settle', '', file.channel)) return []
+    return tokens.debt(accounts.heirOf(payout.vendor)) > 0n ? [payout.client, payout.vendor] : [payout.client]
+  }
+
+  /** A thief's channels may stay open for ever, and must not take the room of others. */
+  #note(file: ChannelFile): void {
+    if (!isDoubted(this.#context, file) || !this.#context.channels.isUnbacked(file.channel) || isPaidOut(file))
+      this.#unsettled.note(file)
   }
 
   /** Books a channel that a lost store had signed. */
@@ -230,14 +246,16 @@ export class Channels implements ChannelOwner {
 
   /**
    * Takes the money of a lost store's channel, and pays out what is due. Returns false unless both parties have accounts
-   * and the client has enough.
+   * and the client owes it and has enough.
    */
   #back(draft: BooksDraft, file: ChannelFile): boolean {
     const { channel, terms } = file
     const [payout, amount] = [payoutOf(file), neededFor(file)]
     if (amount > 0n) {
       const { accounts } = this.#context
-      if (!accounts.account(accounts.payeeOf(toHex(terms.vendor)))) return false
+      // the money may be a thief's deposit, which the operator is about to take back
+      if (isDoubted(this.#context, file) && this.#holdsDoubted) return false
+      if (!isOwed(this.#context, file) || !accounts.account(accounts.payeeOf(toHex(terms.vendor)))) return false
       // the client's money has moved if it has a new key
       const client = accounts.heirOf(toHex(terms.client))
       this.#gather(draft, channel, client, amount)

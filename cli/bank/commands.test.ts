@@ -135,11 +135,24 @@ it('bank issue names each order itself, so that the service knows it when it is 
 it('bank books names what does not hold, and exits with 1', async () => {
   const check = { sum: '3', holds: false, faults: ['one fault', 'another'] }
   const stolen = { publications: [6], amount: '40' }
-  const books = async () => ({ entries: 1, accounts: {}, own: {}, stolen, check, outstandingTokens: [] })
+  const doubtedChannels = [
+    { client: 'alice', clientKey: 'barred', vendor: 'shop', channels: 2, open: '0', claimed: '12' },
+  ]
+  const books = async () => ({
+    entries: 1,
+    accounts: {},
+    own: {},
+    stolen,
+    doubtedChannels,
+    check,
+    outstandingTokens: [],
+  })
   const bank = vi.spyOn(lazy, 'withBank').mockImplementation((_, work) => work({ books } as never))
   onTestFinished(() => bank.mockRestore())
   expect(await runHere('bank', 'books', '--no-json')).toMatchObject({
     exitCode: 1,
-    output: expect.stringMatching(/^issued by thieves +40, from publication 6 on.*^check +one fault; another$/ms),
+    output: expect.stringMatching(
+      /^issued by thieves +40, from publication 6 on.*^check +one fault; another$.*^alice +barred +shop +2 +0 +12$/ms,
+    ),
   })
 })

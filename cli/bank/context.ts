@@ -18,6 +18,7 @@ import { AccountStore } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import { BooksDraft } from './books-draft.ts'
 import { neededFor } from './channel-rules.ts'
+import { isOwed } from './doubted-channels.ts'
 import { fundsError } from './errors.ts'
 import type { BankHome } from './home.ts'
 import { OwnRecordStore } from './own-record-store.ts'
@@ -80,7 +81,7 @@ export class Context {
 
   /** Checks that a customer may put this much into tokens or a channel. Throws `stopped`, and like `checkUnpledged`. */
   checkSpendable(account: AccountId, amount: bigint): Promise<void> {
-    if (this.allowsSpending) return this.checkUnpledged(account, amount)
+    if (this.allowsSpending) return this.checkUnpledged(account, amount, file => isOwed(this, file))
     throw new MupibError('stopped', 'the bank issues no tokens and opens no channels while its books are put right', {
       hint: 'the bank runs with --no-spending: finish this one afterwards, and begin no other',
     })
@@ -88,14 +89,14 @@ export class Context {
 
   /**
    * Throws `insufficient_funds` if paying this much would take money that a client's channels or tokens of a lost
-   * store still wait for. Call it only in a turn of `books`.
+   * store still wait for, of the channels only those that `count`. Call it only in a turn of `books`.
    */
-  async checkUnpledged(account: AccountId, amount: bigint): Promise<void> {
+  async checkUnpledged(account: AccountId, amount: bigint, count: (file: ChannelFile) => boolean): Promise<void> {
     const { accounts, channels } = this
     if (!channels.isRecovered()) return
     const heir = accounts.heirOf(account)
     const own = (await this.unbackedOf([heir])).filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === heir)
-    const pledged = own.reduce((sum, file) => sum + neededFor(file), this.tokens.debt(heir))
+    const pledged = own.filter(count).reduce((sum, file) => sum + neededFor(file), this.tokens.debt(heir))
     const balance = accounts.balanceOf(account) ?? 0n
     if (pledged > 0n && balance < pledged + amount) throw fundsError(balance, pledged + amount)
   }

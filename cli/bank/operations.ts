@@ -110,7 +110,12 @@ export async function withBank<T>(output: Output, work: (operations: BankOperati
   const { Bank } = await import('./bank.ts')
   output.progress('no bank runs: this command opens its store and waits for the validators')
   const checks = new CertificateChecks(home.roots, home.members)
-  const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks), reachMs: commandReachMs })
+  const bank = await Bank.open({
+    home,
+    policy: issuePolicyOf(home, checks),
+    reachMs: commandReachMs,
+    isForCommand: true,
+  })
   try {
     return await work(bankOperations(bank, checks))
   } finally {

@@ -104,6 +104,9 @@ const books = object({
   accounts: object({ count, total: amount }),
   own: object({ cash: signedAmount, tokens: amount, expired: amount, escrow: amount }),
   openChannels: object({ count, amount }),
+  doubtedChannels: list(
+    object({ clientKey: text, channels: count, open: text, claimed: text }, { client: text, vendor: text }),
+  ),
   stolen: object({ publications: list(number), amount }),
   openOrders: object({ count, amount }),
   outstandingTokens: list(

@@ -2,7 +2,7 @@
 import { toHex } from '../../proto/bytes.ts'
 import { channelEscrow } from '../../proto/channel/terms.ts'
 import type { Transfer } from '../../proto/statements.ts'
-import { isPaidOut } from '../channel/escrow/rules.ts'
+import { type ChannelFile, isPaidOut } from '../channel/escrow/rules.ts'
 import { isDigest } from '../shared/payment.ts'
 import type { AccountStore } from './account-store.ts'
 import {
@@ -15,6 +15,7 @@ import {
 } from './accounts.ts'
 import { neededFor } from './channel-rules.ts'
 import type { Context } from './context.ts'
+import { type DoubtedChannels, isDoubted, sumDoubted } from './doubted-channels.ts'
 import { noAccountError } from './errors.ts'
 import { statementRowsMax } from './json.ts'
 import { isDisowned } from './lost-tokens.ts'
@@ -54,6 +55,8 @@ export interface BooksReport {
   readonly own: { readonly cash: bigint; readonly tokens: bigint; readonly expired: bigint; readonly escrow: bigint }
   /** Channels whose escrow has not been paid out, and its total. */
   readonly openChannels: { readonly count: number; readonly amount: bigint }
+  /** They are no faults: a thief's would hide new ones for ever. */
+  readonly doubtedChannels: readonly DoubtedChannels[]
   /** Paid, but not in a publication yet. */
   readonly openOrders: { readonly count: number; readonly amount: bigint }
   /** Publications that thieves of its keys have made, and the value of their tokens. `cash` includes it. */
@@ -118,7 +121,7 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
     expired: accounts.balanceOf('expired') ?? 0n,
     escrow: [...balances].reduce((sum, [key, of]) => (channelOfAccount(key) === undefined ? sum : sum + of), 0n),
   }
-  const openChannels = await checkEscrow(context, balances, faults)
+  const channels = await checkEscrow(context, balances, faults)
   const total = parties.reduce((sum, { key }) => sum + accounts.balanceOf(key)!, 0n)
   const openOrders = { count: open.length, amount: open.reduce((sum, { amount }) => sum + amount, 0n) }
   const outstanding = publications.reduce((sum, of) => sum + of.value * BigInt(of.outstanding), 0n)
@@ -138,7 +141,7 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
     accounts: { count: parties.length, total },
     own,
     openOrders,
-    openChannels,
+    ...channels,
     stolen,
     outstandingTokens: publications,
     check: { sum, holds: faults.length === 0, faults },
@@ -162,21 +165,24 @@ async function checkUnclaimed(context: Context, faults: string[]): Promise<Books
 
 /** Compares every channel with its escrow account, and adds any fault to `faults`. */
 async function checkEscrow(
-  { accounts, channels }: Context,
+  context: Context,
   balances: ReadonlyMap<AccountId, bigint>,
   faults: string[],
-): Promise<BooksReport['openChannels']> {
+): Promise<Pick<BooksReport, 'openChannels' | 'doubtedChannels'>> {
+  const { accounts, channels } = context
+  const doubted: ChannelFile[] = []
   const named = new Set<AccountId>()
   let count = 0
   let amount = 0n
   for await (const file of channels.files()) {
     const account = escrowAccount(file.channel)
     const isUnbacked = channels.isUnbacked(file.channel)
-    if (isUnbacked) {
+    if (isUnbacked && isDoubted(context, file)) doubted.push(file)
+    else if (isUnbacked) {
       const [client, vendor] = [accounts.heirOf(toHex(file.terms.client)), accounts.payeeOf(toHex(file.terms.vendor))]
       const first = accounts.account(vendor) ? '' : `open the account of vendor ${vendor}, and only then `
       faults.push(
-        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${client} are not in the books: ${first}deposit what is missing`,
+        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${client} are not in the books: ${first}deposit what came in after the copy`,
       )
     }
     const due = isUnbacked || isPaidOut(file) ? 0n : channelEscrow(file.terms)
@@ -189,7 +195,7 @@ async function checkEscrow(
   for (const [account, held] of balances)
     if (channelOfAccount(account) !== undefined && !named.has(account) && held !== 0n)
       faults.push(`${account} holds ${held} for no channel`)
-  return { count, amount }
+  return { openChannels: { count, amount }, doubtedChannels: sumDoubted(context, doubted) }
 }
 
 const publicationBooks = ({ tokens }: Context): Promise<PublicationBooks[]> =>

@@ -76,25 +76,29 @@ export class BankWorld {
   }
 
   /** Stops the bank, does something to its files, and starts it again. */
-  async restartBank(meanwhile: (store: string) => void, recover = false): Promise<void> {
+  async restartBank(meanwhile: (store: string) => unknown, recover = false, spending = true): Promise<void> {
     const { dir, store } = this.bank.home
     await this.#stopServing()
     await this.bank.close()
-    meanwhile(store)
-    this.bank = await Bank.open({ home: openBankHome(dir), recover })
+    await meanwhile(store)
+    this.bank = await Bank.open({ home: openBankHome(dir), recover, spending })
     await this.serveBank()
   }
 
   /** Revocation, new key and `bank serve --recover`, as in docs/operators.md. */
-  async replaceBankKey(keyName = 'next key'): Promise<void> {
+  async replaceBankKey(keyName = 'next key', spending = true): Promise<void> {
     const { dir, fingerprint } = this.bank.home
     const { certificate } = await identify(this.net, 'bank', 'bank', keyOf(keyName))
-    await this.restartBank(() => {
-      revoke(this.net, fingerprint)
-      admit(this.net, certificate, 1n)
-      writeKeyFile(path.join(dir, 'key.json'), seedOfName(keyName))
-      fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
-    }, true)
+    await this.restartBank(
+      () => {
+        revoke(this.net, fingerprint)
+        admit(this.net, certificate, 1n)
+        writeKeyFile(path.join(dir, 'key.json'), seedOfName(keyName))
+        fs.writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
+      },
+      true,
+      spending,
+    )
   }
 
   /** Serves under a name, so that others can find it. Returns the address. */
