@@ -13,6 +13,9 @@ export interface OpeningRequest {
   readonly signatures: Pick<ChannelSignatures, 'client' | 'vendor'>
 }
 
+/** How long the bank's signature on an opening may stay good, in milliseconds. Tills allow far less. */
+export const signedForMs = 3_600_000
+
 /**
  * Checks what can be checked without the bank's books. `certificates` are those with which the bank may sign now.
  * Throws `wrong_network`, `bad_input`, `channel_terms`, `bad_signature`, `too_late`.
@@ -30,6 +33,8 @@ export function checkOpening(
     })
   if (now > terms.openBy)
     throw new MupibError('too_late', 'the channel had to be open by now', { field: 'terms', hint: 'a later openBy' })
+  if (terms.openBy > now + signedForMs)
+    throw new MupibError('channel_terms', 'openBy of the terms is wrong', { field: 'terms', hint: 'within an hour' })
 }
 
 /**

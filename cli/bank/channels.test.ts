@@ -148,6 +148,9 @@ describe('a channel', () => {
       // the bank's own refusal, before it has taken any money
       hint: 'a later openBy',
     })
+    await expect(bank.openChannel(await agree({ openBy: Date.now() + 3_700_000 }, party))).rejects.toMatchObject({
+      code: 'channel_terms',
+    })
     await expect(bank.openChannel(await agree({ network: '00'.repeat(32) }, party))).rejects.toMatchObject({
       code: 'wrong_network',
     })

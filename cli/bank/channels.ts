@@ -30,7 +30,7 @@ import { oldCopyHint } from '../shared/sequence.ts'
 import { Alarm } from '../shared/timers.ts'
 import { type AccountId, escrowEvent, moveEvent, type Posted, settleEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
-import { askAgainAt, checkOpening, neededFor, type OpeningRequest } from './channel-rules.ts'
+import { askAgainAt, checkOpening, neededFor, type OpeningRequest, signedForMs } from './channel-rules.ts'
 import type { Context } from './context.ts'
 import { isDoubted, isOwed } from './doubted-channels.ts'
 import { fundsError, noAccountError } from './errors.ts'
@@ -60,7 +60,6 @@ export class Channels implements ChannelOwner {
     ring: () => this.#askDue(),
     onFailure: error => this.#context.stopOn(error),
   })
-  #isRecovered = false
   #isStopped = false
 
   /** With `holdsDoubted`, nobody is charged for a channel that may be a thief's. */
@@ -73,12 +72,11 @@ export class Channels implements ChannelOwner {
 
   /**
    * Catches up with the ledger, submits openings that it has not decided, and asks about channels that are due. With
-   * `recover`, takes over the channels of a lost store, now and in future. Throws `store_behind`.
+   * `recover`, takes over the channels of a lost store, also those that open only later. Throws `store_behind`.
    */
   async resume(recover: boolean): Promise<void> {
     const { channels } = this.#context
-    if (recover) await this.#context.write([channels.putRecovered()])
-    this.#isRecovered = channels.isRecovered()
+    if (recover) await this.#context.write([channels.putRecovered(Date.now())])
     await this.book.resume(await this.#client.height())
     await this.#context.books.run(() => this.#settleAllLost())
     for await (const { channel } of channels.due()) {
@@ -168,14 +166,21 @@ export class Channels implements ChannelOwner {
    * key, can have signed it.
    */
   takeUp(channel: Digest, { terms, signatures }: SignedOpening): ChannelFile | undefined {
-    const { members, name } = this.#context.home
+    const { home, channels, tokens } = this.#context
+    const { members, name } = home
     if (members.bankOf(terms.bank)?.name !== name) return undefined
     // it may have had another key then
     if (!verifyChannel(channel, 'bank', members.certificate(terms.bank)!.publicKey, signatures.bank)) return undefined
-    if (this.#isRecovered) return signedFile(channel, terms, signatures, terms.openBy)
-    throw new MupibError('store_behind', `this bank signed channel ${channel}, which this store does not know`, {
-      hint: oldCopyHint,
-    })
+    // a store that was lost before the last recovery cannot have allowed for a later opening
+    const mayBeLost = terms.openBy <= channels.recoveredAt() + signedForMs
+    if (mayBeLost || tokens.isRecovering()) return signedFile(channel, terms, signatures, terms.openBy)
+    throw new MupibError(
+      'store_behind',
+      `this bank signed channel ${channel}, which this store does not know: it is an old copy, or the key is stolen`,
+      {
+        hint: oldCopyHint,
+      },
+    )
   }
 
   /** Has the ledger open a channel. If it refuses, updates the books and throws the refusal. */
@@ -281,7 +286,7 @@ export class Channels implements ChannelOwner {
    * money, and pays out what is due. Call it only in a turn of `books`.
    */
   async settleLost(keys: readonly AccountId[]): Promise<void> {
-    if (!this.#isRecovered) return
+    if (!this.#context.channels.isRecovered()) return
     const debtors = new Set(keys.map(key => this.#context.accounts.heirOf(key)))
     await this.#context.write(this.#settleLost(debtors, await this.#context.unbackedOf([...debtors])).operations)
   }

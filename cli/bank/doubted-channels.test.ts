@@ -103,3 +103,11 @@ it('lists the channels of made-up keys in one row, and spends neither room nor s
   expect(scanned).not.toHaveBeenCalled()
   expect(await doubted()).toEqual([{ clientKey: 'unknown', channels: 2, open: '30', claimed: '3' }])
 })
+
+it('stops for the next thief too, whose openings no lost store can have signed, and recovers again', async () => {
+  await world.replaceBankKey()
+  thiefOpens(alice, shop, Date.now() + 3_700_000)
+  await expect(world.bank.failed).rejects.toMatchObject({ code: 'store_behind' })
+  await world.replaceBankKey('third key')
+  expect(await doubted()).toMatchObject([{ channels: 1 }])
+})

@@ -157,8 +157,14 @@ export class ChannelStore {
     return this.#database.has(actorKey(actorPrefixes.channelsRecovered))
   }
 
-  putRecovered(): WriteOp {
-    return put(actorKey(actorPrefixes.channelsRecovered))
+  /** Returns the time of the last recovery, in milliseconds since 1970; 0 without one, or if an earlier version made it. */
+  recoveredAt(): number {
+    const row = this.#database.get(actorKey(actorPrefixes.channelsRecovered))
+    return row?.length ? new Reader(row).u64() : 0
+  }
+
+  putRecovered(time: number): WriteOp {
+    return putNumber(actorKey(actorPrefixes.channelsRecovered), time)
   }
 
   height(): number {
