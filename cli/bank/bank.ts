@@ -271,9 +271,13 @@ export class Bank {
       .map(key => this.account(key))
   }
 
-  /** Throws `certificate_dead` for an operator's new order whose tokens nobody could spend or return. */
+  /** Throws `wrong_role` or `certificate_dead` for an operator's new order whose tokens nobody could spend or return. */
   checkHolder(key: AccountId, order = ''): void {
-    if (isFormerKey(this.#context, key) && !(order && this.#context.tokens.order(key, order)))
+    if (order && this.#context.tokens.order(key, order)) return
+    const role = this.#context.accounts.account(key)?.role
+    if (role && role !== 'user')
+      throw new MupibError('wrong_role', `only users can spend or return tokens, and this account has the role ${role}`)
+    if (isFormerKey(this.#context, key))
       throw new MupibError('certificate_dead', 'this key was revoked or replaced, so its tokens would be lost', {
         hint: 'name the new certificate',
       })

@@ -32,7 +32,7 @@ interface IssueJson {
 /** What the service and the commands offer, as JSON. */
 export type BankOperations = ReturnType<typeof bankOperations>
 
-/** Reads an operator's order. Throws `malformed`, `certificate_dead`. */
+/** Reads an operator's order. Throws `malformed`, `wrong_role`, `certificate_dead`. */
 function orderOf(bank: Bank, { holder, count, order }: IssueJson) {
   bank.checkHolder(holder, order)
   return { holder: bytesOfHex(holder), count, ...(order === undefined ? {} : { order }) }

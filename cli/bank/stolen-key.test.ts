@@ -7,6 +7,7 @@ import { type Publication, signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { groupDigest, signToken, TokenHasher } from '../../proto/token.ts'
 import { identityOf } from '../shared/actor-home.ts'
+import { ownService } from '../shared/http.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { createServer } from '../shared/server.ts'
 import { AuditorWorld } from '../testing/auditor.ts'
@@ -78,6 +79,12 @@ it('recovers after a thief has filled the books with a deposit, and takes that b
   await world.bank.debit(account, createAmount(1n), 'a part')
   await world.bank.debit(account, createAmount(balance(key.publicKey)), 'the rest')
   expect(await deposit()).toMatchObject({ balance: 5n })
+})
+
+it('turns nobody’s money into tokens who could not return them', async () => {
+  const order = { holder: toHex(keyOf('auditor').publicKey), count: 1 }
+  const operator = ownService(identityOf(world.bank.home), world.urlOf('bank'))
+  await expect(operator('POST', '/issue', order)).rejects.toMatchObject({ code: 'wrong_role' })
 })
 
 it('an auditor repeats the orders that a thief has confirmed', async () => {
