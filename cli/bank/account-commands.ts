@@ -154,6 +154,7 @@ function booksText(books: BooksJson): string {
     ...(first
       ? [['issued by thieves', `${stolen.amount}, from publication ${first} on; counted as cash`] as const]
       : []),
+    ...(Number(stolen?.returned) > 0 ? [['of that, returned', stolen.returned] as const] : []),
     ['sum of all', check.sum],
     ['check', check.holds ? 'the journal gives these balances' : check.faults.join('; ')],
   ])

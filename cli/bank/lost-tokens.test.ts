@@ -188,8 +188,10 @@ it('also if the bank has another key by then', async () => {
   const copy = store.snapshot()
   await payShop()
   await buy(alice, 10)
-  // the thief's
-  await buy(alice, 20)
+  // the thief's, which returns some under a key that the bank does not know
+  const { key: madeUp } = await open('made-up', 20)
+  await bank.takeBack(returnWith(net.ledger.network, madeUp, (await buy(madeUp, 20)).tokens.slice(0, 5)))
+  const owed = expect.stringContaining('is owed 5')
   const stolenKey = bank.home.fingerprint
   const seed = seedOfName('next key')
   const { certificate } = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
@@ -201,20 +203,20 @@ it('also if the bank has another key by then', async () => {
   }
   rekey({})
   await restart(copy)
-  expect([balance(shop), await faults()]).toEqual([6n, [unpaid(1), unpaid(2)]])
+  expect([balance(shop), await faults()]).toEqual([6n, [unpaid(1), unpaid(2), owed]])
   rekey({ formerKeys: [{ key: 'key.json', upTo: 1 }] })
   await restart(copy)
-  expect([balance(alice), await faults()]).toEqual([24n, [unpaid(2)]])
+  expect([balance(alice), await faults()]).toEqual([24n, [unpaid(2), owed]])
   revoke(net, stolenKey)
   await restart(copy)
   expect([balance(alice), await faults(), (await bank.books()).stolen]).toEqual([
     24n,
     [],
-    { publications: [2], amount: 20n },
+    { publications: [2], amount: 20n, returned: 5n },
   ])
   rekey({})
   await restart(copy)
-  expect(await faults(), 'only the operator knows which are stolen').toEqual([unpaid(2)])
+  expect(await faults(), 'only the operator knows which are stolen').toEqual([unpaid(2), owed])
 })
 
 it('and not for tokens that the copy had signed under a number that went to others', async () => {
@@ -370,7 +372,7 @@ it('and is refunded for a return, although the bank cannot find out who had boug
   writeKeyFile(path.join(folder, 'key.json'), seed)
   fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
   await restart(createMemoryDatabase())
-  expect(await faults()).toEqual([expect.stringContaining('is owed 4'), unpaid(1)])
+  expect(await faults()).toEqual([unpaid(1), expect.stringContaining('is owed 4')])
   await open('alice', 0)
   expect([balance(alice), await faults()]).toEqual([4n, [unpaid(1)]])
 })

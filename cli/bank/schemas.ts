@@ -107,7 +107,7 @@ const books = object({
   doubtedChannels: list(
     object({ clientKey: text, channels: count, open: text, claimed: text }, { client: text, vendor: text }),
   ),
-  stolen: object({ publications: list(number), amount }),
+  stolen: object({ publications: list(number), amount, returned: amount }),
   openOrders: object({ count, amount }),
   outstandingTokens: list(
     object({

@@ -60,7 +60,12 @@ export interface BooksReport {
   /** Paid, but not in a publication yet. */
   readonly openOrders: { readonly count: number; readonly amount: bigint }
   /** Publications that thieves of its keys have made, and the value of their tokens. `cash` includes it. */
-  readonly stolen: { readonly publications: readonly number[]; readonly amount: bigint }
+  readonly stolen: {
+    readonly publications: readonly number[]
+    readonly amount: bigint
+    /** The part of it that was given back for a refund. */
+    readonly returned: bigint
+  }
   readonly outstandingTokens: readonly PublicationBooks[]
   readonly check: {
     /** Sum of all balances, which must be 0. */
@@ -127,13 +132,18 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
   const outstanding = publications.reduce((sum, of) => sum + of.value * BigInt(of.outstanding), 0n)
   if (outstanding + openOrders.amount !== own.tokens)
     faults.push(`the books owe ${own.tokens} for tokens, and ${outstanding + openOrders.amount} are outstanding`)
-  for (const [account, amount] of await tokens.debts())
-    faults.push(
-      amount > 0n
-        ? `account ${account} owes ${amount} for tokens that a lost store had issued: ${accounts.account(account) ? '' : 'open it again, and '}deposit what came in after the copy`
-        : `account ${account} is owed ${-amount} for tokens that it gave back to a lost store: open it again`,
-    )
+  const debts = [...(await tokens.debts())]
   const stolen = await checkUnclaimed(context, faults)
+  const owed = debts.reduce((sum, [, amount]) => (amount < 0n ? sum - amount : sum), 0n)
+  // a thief can return its tokens under keys that will never have an account
+  const mayBeThiefs = owed <= stolen.returned
+  for (const [account, amount] of debts)
+    if (amount > 0n)
+      faults.push(
+        `account ${account} owes ${amount} for tokens that a lost store had issued: ${accounts.account(account) ? '' : 'open it again, and '}deposit what came in after the copy`,
+      )
+    else if (!mayBeThiefs)
+      faults.push(`account ${account} is owed ${-amount} for tokens that it gave back to a lost store: open it again`)
   const sum = total + own.cash + own.tokens + own.expired + own.escrow
   if (sum !== 0n) faults.push(`all balances sum to ${sum}`)
   return {
@@ -150,12 +160,13 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
 
 /** Adds a fault for each publication that nobody has paid for. A known theft is none: it would hide new faults for ever. */
 async function checkUnclaimed(context: Context, faults: string[]): Promise<BooksReport['stolen']> {
-  const stolen = { publications: [] as number[], amount: 0n }
+  const stolen = { publications: [] as number[], amount: 0n, returned: 0n }
   for (const publication of await context.tokens.unclaimed())
     if (isDisowned(context, publication)) {
       const { value, counts } = context.tokens.tokenUse(publication)!
       stolen.publications.push(publication)
       stolen.amount += value * BigInt(counts.issued)
+      stolen.returned += value * BigInt(counts.returned)
     } else
       faults.push(
         `nobody has paid for the tokens of publication ${publication}, which this store did not issue, and whose orders it cannot read. If the bank or a thief signed them with an earlier key, see formerKeys in docs/operators.md`,
