@@ -8,12 +8,15 @@ import { openBankHome } from '../../cli/bank/home.ts'
 import { identityOf, type PartyHome } from '../../cli/shared/actor-home.ts'
 import { statementFromJson } from '../../cli/shared/authorization.ts'
 import { exchange, type HttpReply } from '../../cli/shared/exchange.ts'
-import { longPollLimitMs, replyBytes } from '../../cli/shared/http.ts'
+import { longPollLimitMs, replyBytes, signedCall } from '../../cli/shared/http.ts'
+import { CertificateChecks } from '../../cli/shared/identity.ts'
 import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { paymentDigest, presentedFromJson } from '../../cli/shared/payment.ts'
 import { serviceNamed } from '../../cli/shared/services.ts'
 import { isSigned, readRequest, signReply } from '../../cli/shared/signed-http.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
+import { fromHex, toHex } from '../../proto/bytes.ts'
+import { channelDigest, decodeTerms, signChannel } from '../../proto/channel/terms.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import type { Seen } from '../experiments/history.ts'
@@ -45,6 +48,7 @@ interface Asked {
   readonly presentation?: unknown
   readonly transfers?: readonly unknown[]
   readonly serials?: readonly string[]
+  readonly terms?: string
 }
 
 interface Call {
@@ -93,6 +97,14 @@ function invent({ network, fingerprint: signer, key }: PartyHome, { route, asked
   return replies[route] ?? (asked.payments ? { answers } : answers[0])
 }
 
+/** Signs the opening of a channel for the bank, which holds no money for it, and has an auditor submit it. */
+async function openWithoutEscrow(home: PartyHome, asked: Asked, signal: AbortSignal): Promise<object> {
+  const bank = toHex(signChannel(channelDigest(decodeTerms(fromHex(asked.terms!))), 'bank', home.key))
+  const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots), signal }
+  const auditor = serviceNamed(home.servicesFile, 'auditor', 'auditor')
+  return signedCall(caller, auditor, 'POST', '/channels', { ...asked, bank })
+}
+
 /** Returns what answers the requests that were meant for `base`. */
 function answering(home: PartyHome, base: string, { lies, victims, random, see, signal }: Imposture) {
   const overheard = new Map<string, object>()
@@ -111,10 +123,13 @@ function answering(home: PartyHome, base: string, { lies, victims, random, see, 
     if (random.fraction() >= lieShare) return passOn()
     const lie = random.pick(lies)
     // an auditor stops when a till shows it the decline of a payment that it never got
-    if (lie === 'deny' || random.fraction() < 0.5) await passOn().catch(unlessBug)
+    const isPassedOn = lie === 'deny' || random.fraction() < 0.5
+    if (isPassedOn) await passOn().catch(unlessBug)
     see({ type: 'lie', to: victims.get(request.facts.caller)!, route: call.route, payments: call.payments })
+    const opensItself = !isPassedOn && call.route === 'POST /channels' && home.certificate.role === 'bank'
+    const opened = opensItself && (await openWithoutEscrow(home, call.asked, signal))
     const error = { code: random.pick(refusals), message: 'says the thief', time: Date.now() }
-    const invented = lie === 'repeat' ? {} : invent(home, call, lie === 'confirm')
+    const invented = lie === 'repeat' ? {} : opened || invent(home, call, lie === 'confirm')
     const [status, told] = lie === 'refuse' ? [409, { error }] : [200, { ...earlier, ...invented }]
     const reply = Buffer.from(JSON.stringify(told))
     return { status, headers: signReply(identityOf(home), request, undefined, status, reply), body: reply }

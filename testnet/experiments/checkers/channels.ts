@@ -40,12 +40,12 @@ const most = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 export function checkChannelMoney(inquiry: Inquiry, run: Run): void {
   const channels = channelsOf(run)
   const isRecovered = [...eventsOf(run, 'fault')].some(
-    ({ action, nodes }) => action === 'oldSnapshot' && nodes.some(node => node.startsWith('bank')),
+    ({ action, nodes }) => ['oldSnapshot', 'stealKey'].includes(action) && nodes.some(node => node.startsWith('bank')),
   )
   for (const { agreed, settled, escrow } of channels) {
     const { channel, unit, paymentsMax } = agreed
     const { paid, held } = escrow
-    // of a channel that was settled before a bank took it over from a lost store, it books only what was paid
+    // of a channel that was settled before a bank took it over from a lost store or a thief, it books only what was paid
     const unbooked = isRecovered && settled && escrow.escrowed === paid ? BigInt(settled.returned) : 0n
     const [escrowed, returned] = [escrow.escrowed + unbooked, escrow.returned + unbooked]
     const name = `channel ${brief(channel)}`
