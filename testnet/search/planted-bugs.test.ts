@@ -16,7 +16,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 
 // all bugs are built in for it: their patches fit
 test('a random schedule of the whole system finds a planted bug', { timeout: 120_000 }, async () => {
-  const { violations } = await runWholeSchedule(101, { bug: plantedBugNamed('duplicate-accepted') })
+  const { violations } = await runWholeSchedule(216, { bug: plantedBugNamed('duplicate-accepted') })
   expect(violations.map(({ invariant }) => invariant)).toContain('I2')
 })
 

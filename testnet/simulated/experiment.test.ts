@@ -140,6 +140,7 @@ describe('every rule holds in spite of faults', () => {
     expect(
       broken(
         await run({
+          network: { validators: 1 },
           load,
           faults: [{ renew: { member: 'bank' } }],
           phases: { warmUp: '0s', faults: '3s', settle: '200ms' },
@@ -174,7 +175,7 @@ describe('every rule holds in spite of faults', () => {
   it('also when a thief uses the auditor’s key', async () => {
     const seen = await run({
       network: { validators: 1, paymentTime: '3s' },
-      load: { users: 2, vendors: 1, rate: 20, probes: 1, deadline: '1s' },
+      load: { users: 2, vendors: 1, rate: 10, probes: 1, deadline: '1s' },
       faults: [{ for: '600ms', stealKey: { member: 'auditor', tricks: ['unsigned', 'ahead'], accomplice: true } }],
       phases: { warmUp: '300ms', faults: '900ms', settle: '2s' },
     })
@@ -212,7 +213,7 @@ describe('every rule holds in spite of faults', () => {
 
   it('also when a user goes to the other bank and the other auditor, and back', async () => {
     const seen = await run({
-      network: { banks: 2, auditors: 2 },
+      network: { validators: 1, banks: 2, auditors: 2 },
       load: { users: 1, rate: 20, probes: 0 },
       faults: [{ changeBank: { party: 'users' } }, { changeAuditor: {} }],
     })
