@@ -63,10 +63,11 @@ it('charges a user’s present key once it has the money, which buys nothing els
   expect([balance(alice), balance(shop), await doubted()]).toEqual([0n, 6n, []])
 })
 
-it('neither charges nor freezes the account of a user whose former key the thief has', async () => {
-  await openAlice(30)
+it.each(['an', 'no'])('neither charges nor freezes the heir of a key that had %s account here', async had => {
+  if (had === 'an') await openAlice(0)
   const next = await identify(world.net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
   await world.bank.openAccount(next.certificate)
+  await world.bank.deposit(toHex(next.key.publicKey), createAmount(30n), 'wages')
   const channel = thiefOpens(alice)
   await world.replaceBankKey()
   await claim(channel, 10)
@@ -102,6 +103,15 @@ it('lists the channels of made-up keys in one row, and spends neither room nor s
   await claim(channels[1]!, 1)
   expect(scanned).not.toHaveBeenCalled()
   expect(await doubted()).toEqual([{ clientKey: 'unknown', channels: 2, open: '30', claimed: '3' }])
+})
+
+it('does not go through a vendor’s doubted channels whenever another one pays it', async () => {
+  await openAlice(30)
+  const backed = thiefOpens(alice)
+  await world.replaceBankKey()
+  const scanned = vi.spyOn(ChannelStore.prototype, 'unbacked')
+  await claim(backed, 1)
+  expect([balance(shop), scanned.mock.calls.flat()]).toEqual([3n, [toHex(alice.publicKey)]])
 })
 
 it('stops for the next thief too, whose openings no lost store can have signed, and recovers again', async () => {

@@ -81,6 +81,17 @@ async function payShopAfterCopy(): Promise<MemoryDatabase> {
   return copy
 }
 
+it('also a vendor, to whom earlier versions issued tokens, as soon as a channel pays it', async () => {
+  await open('alice', 30)
+  await openAccount(bank, net, 'vendor', 'shop')
+  const copy = store.snapshot()
+  await openAccount(bank, net, 'vendor', 'shop', 4)
+  await buy(shop, 4)
+  await restart(copy)
+  await payShop()
+  expect([balance(shop), await faults()]).toEqual([2n, []])
+})
+
 it('also for a channel between two keys of one user, which only a thief of the bank’s key would sign', async () => {
   await open('alice', 30)
   const next = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
