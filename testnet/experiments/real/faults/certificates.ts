@@ -106,9 +106,10 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
       ? authority.renew(asking, member, { days }).then(({ file }) => file)
       : reissue(context, asking, member, days)
     const file = await issuing.catch((error: unknown) => {
-      if (validFor === undefined || unlessBug(error).code !== 'times') throw error
+      const hasExpired = unlessBug(error).code === 'times' && validFor !== undefined
+      if (!hasExpired && !field.revoked.has(member)) throw error
     })
-    if (!file) return `the new certificate of ${member} has expired before it was admitted`
+    if (!file) return `${member} is revoked, or its new certificate has expired before it was admitted`
     await field.restart(member, () => fs.copyFileSync(file, field.actor(member).certificateFile))
     return `${member} has another certificate`
   })
