@@ -13,7 +13,7 @@ import { serviceNamed } from '../../../cli/shared/services.ts'
 import type { WalletHome } from '../../../cli/wallet/wallet.ts'
 import { following } from '../../../node/deadline.ts'
 import { withResolvers } from '../../../node/with-resolvers.ts'
-import type { ChannelClaim } from '../../../proto/channel/claims.ts'
+import { type ChannelClaim, signClose } from '../../../proto/channel/claims.ts'
 import type { MupibError } from '../../../proto/errors.ts'
 import type { Digest } from '../../../proto/hash.ts'
 import type { Seen } from '../../experiments/history.ts'
@@ -174,14 +174,20 @@ export class ChannelShopper {
     }
   }
 
-  /** Submits the claim that has ended another channel, if there is one. */
+  /** Submits a claim that was made for another channel, if there is one. */
   #replayClaim(channel: Digest): Promise<void> {
     return this.#repeatWith(
       async channels => {
         const { store, ledger } = channels
-        const others = (await store.channels()).filter(other => other !== channel)
-        const [claim] = others.flatMap(other => store.progress(other)?.claim ?? [])
-        if (claim) await ledger.close(channel, channels.terms(channel), claim)
+        const other = (await store.channels()).find(one => one !== channel)
+        if (!other) return
+        // it has stored none if the till's own claim settled that channel first
+        const claim = store.progress(other)?.claim ?? {
+          form: 'client',
+          index: 0,
+          client: signClose(other, 'client', 0, this.#home.key),
+        }
+        await ledger.close(channel, channels.terms(channel), claim)
       },
       this.#refusal(channel, neverTaken, 'bank'),
     )
