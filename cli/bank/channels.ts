@@ -224,7 +224,8 @@ export class Channels implements ChannelOwner {
     }
     await this.#context.write(draft.operations)
     for (const { file } of changes) this.#note(file)
-    await this.settleLost(changes.flatMap(change => this.#debtorsPaidBy(change)))
+    const debtors = this.#context.channels.isRecovered() ? changes.flatMap(change => this.#debtorsPaidBy(change)) : []
+    await this.settleLost(debtors)
     if (changes.length > 0) await this.#alarm.set()
   }
 
