@@ -22,7 +22,7 @@ import { MemberBook } from '../shared/member-book.ts'
 import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
 import type { PartyLog } from '../shared/party-log.ts'
 import type { GivenBack } from '../shared/payment.ts'
-import { reachLedger } from '../shared/reach-ledger.ts'
+import { commandReachMs, reachLedger } from '../shared/reach-ledger.ts'
 import type { OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
 import { type Account, partyRoles, type Redemption, type Starts } from './account-store.ts'
@@ -74,13 +74,14 @@ export interface BankOptions {
   readonly recover?: boolean
   /** False turns away new orders and channels, while the operator books what an old copy lacks. */
   readonly spending?: boolean
-  /** It runs for one command of the operator, who may be in the middle of undoing a theft. */
+  /**
+   * It runs for one command. It then throws `unreachable` rather than wait for the validators for ever, and charges no
+   * doubted channel, since the operator may be in the middle of undoing a theft.
+   */
   readonly isForCommand?: boolean
   readonly log?: PartyLog
   /** Used instead of the home's store. */
   readonly database?: Database
-  /** Throws `unreachable` unless the validators answer within so many milliseconds. By default waits for ever. */
-  readonly reachMs?: number
 }
 
 /** Tokens as handed out, with the proof that their publication is final. */
@@ -189,7 +190,7 @@ export class Bank {
     let bank: Bank | undefined
     try {
       client = await connectMember(home, log)
-      if (options.reachMs !== undefined) await reachLedger(client, options.reachMs)
+      if (options.isForCommand) await reachLedger(client, commandReachMs)
       follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences()
       bank = new Bank(context, { client, book, follower }, sequences, options)

@@ -7,7 +7,6 @@ import { ownService, wholeStoreMs } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
 import { type Json, type Output, plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
-import { commandReachMs } from '../shared/reach-ledger.ts'
 import { partyRoles } from './account-store.ts'
 import type { Bank, CashBooked } from './bank.ts'
 import { type BankHome, openBankHome } from './home.ts'
@@ -110,12 +109,7 @@ export async function withBank<T>(output: Output, work: (operations: BankOperati
   const { Bank } = await import('./bank.ts')
   output.progress('no bank runs: this command opens its store and waits for the validators')
   const checks = new CertificateChecks(home.roots, home.members)
-  const bank = await Bank.open({
-    home,
-    policy: issuePolicyOf(home, checks),
-    reachMs: commandReachMs,
-    isForCommand: true,
-  })
+  const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks), isForCommand: true })
   try {
     return await work(bankOperations(bank, checks))
   } finally {
