@@ -151,7 +151,7 @@ export class WalletChannels {
   async begin(channel: Digest): Promise<ClientChannelShown> {
     const { terms, place } = this.#stored(channel)
     try {
-      return await this.goOn(channel, true)
+      return await this.#goOn(channel, true)
         .catch(naming(toHex(terms.client), this.home.name))
         .catch(naming(toHex(terms.vendor), place.name))
     } catch (error) {
@@ -169,9 +169,9 @@ export class WalletChannels {
     }
   }
 
-  /** As `goOn`, but says where the money is if the vendor refuses an open channel. */
+  /** Continues an interrupted opening. Says where the money is if the vendor refuses an open channel. */
   resume(channel: Digest): Promise<ClientChannelShown> {
-    return this.goOn(channel).catch(error => {
+    return this.#goOn(channel).catch(error => {
       const { code } = toMupibError(error)
       const isOpen = code !== 'already_settled' && this.store.certified(channel)?.status.state === 'open'
       throw isOpen && !isOutcomeUnknown(code) ? this.#unserved(channel, error) : error
@@ -192,7 +192,7 @@ export class WalletChannels {
    * `not_found`.
    * @param isNew the vendor has never seen it, so the draft is deleted if it refuses
    */
-  async goOn(channel: Digest, isNew = false): Promise<ClientChannelShown> {
+  async #goOn(channel: Digest, isNew = false): Promise<ClientChannelShown> {
     const { terms } = this.#stored(channel)
     if (!this.store.certified(channel)) {
       const signatures = await this.#offer(channel).catch(async (error: unknown) => {
