@@ -11,6 +11,7 @@ import * as links from './links.ts'
 import * as moves from './moves.ts'
 import * as processes from './processes.ts'
 import * as stores from './stores.ts'
+import * as thefts from './thefts.ts'
 import * as wallets from './wallets.ts'
 
 /** Each is exported under its name. */
@@ -22,6 +23,7 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   ...moves,
   ...processes,
   ...stores,
+  ...thefts,
   ...wallets,
 }
 

@@ -1,0 +1,82 @@
+// Steps of operators and of the authority that several faults need. They go on while other faults last.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import * as authority from '../../../../cli/authority/authority.ts'
+import { MupibError } from '../../../../proto/errors.ts'
+import { againMs, unlessBug } from '../../../load/shopper.ts'
+import { openAccounts } from '../../../network/accounts.ts'
+import { type Actor, editConfig } from '../../../network/folders.ts'
+import { pause } from '../../../shared/waiting.ts'
+import type { Manifest } from '../../manifest.ts'
+import type { FaultContext } from './fault.ts'
+
+/** An operator waits until the faults are over, and a minute more. */
+export const patienceMs = ({ phases }: Manifest): number => phases.faults + 60_000
+
+export type Asking = Parameters<typeof authority.revoke>[0]
+
+/** Has the authority decide about a member, after what was asked before. Without a quorum it takes until there is one again: no fault waits for that. */
+export function decide(
+  { manifest, field, progress, recorder, signal }: FaultContext,
+  member: string,
+  what: string,
+  work: (asking: Asking) => Promise<string>,
+): void {
+  const asking = { dir: field.files.dir, limitMs: patienceMs(manifest), progress: () => {} }
+  // a command that another one overtook says to repeat it
+  const ask = (): Promise<string> =>
+    work(asking).catch(async (error: unknown) => {
+      if (unlessBug(error).code !== 'already_running' || signal.aborted) throw error
+      await pause(againMs, signal)
+      return ask()
+    })
+  field.certifying.run(member, ask).then(progress, (error: unknown) => {
+    if (signal.aborted) return
+    const isBug = !(error instanceof MupibError) || error.code === 'bug'
+    if (isBug) recorder.see({ type: 'bug', node: 'authority', text: String(error) })
+    const failure = `the ${what} of ${member} failed: ${(error as Error).message}`
+    recorder.see({ type: 'unfinished', what: failure })
+    progress(failure)
+  })
+}
+
+export const month = { days: 30 }
+
+/** Banks and auditors are members of the ledger. Of vendors and users it knows only that they were revoked. */
+export const isMember = (name: string): boolean => !/^(vendor|till|client|user)/.test(name)
+
+export const certificateIn = (folder: string): string => path.join(folder, 'certificate.pem')
+
+/** A recovery needs it for the tokens that it signed. Those of `stealKey` name no orders, so `upTo` does not matter. */
+function keepFormerKey({ folder, keyFile, configFile }: Actor, file: string): void {
+  fs.renameSync(keyFile, path.join(folder, file))
+  editConfig<{ formerKeys?: object[] }>(configFile, ({ formerKeys = [] }) => ({
+    formerKeys: [...formerKeys, { key: file, upTo: Number.MAX_SAFE_INTEGER }],
+  }))
+}
+
+/** A bank, an auditor or a vendor goes on with a new key, and with its store. */
+export async function replaceKey(context: FaultContext, asking: Asking, name: string): Promise<void> {
+  const { field, random } = context
+  const { kind, folder } = field.actor(name)
+  const out = path.join(folder, `new-${random.word()}`)
+  await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, ...month })
+  if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
+  else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), context)
+  if (kind === 'vendor') field.newAccounts.add(field.actor(name))
+  await field.restart(name, () => {
+    // only now: another fault may have started it with the old key meanwhile, and must not wait long for that
+    field.revoked.delete(name)
+    if (kind === 'bank') keepFormerKey(field.actor(name), `${path.basename(out)}.json`)
+    for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
+  })
+}
+
+/** Repeats a step of an operator while somebody whom it needs is away. */
+export async function insist(step: () => Promise<void>, { manifest, signal }: FaultContext): Promise<void> {
+  const endsAt = performance.now() + patienceMs(manifest)
+  for (let failure = await step().catch(unlessBug); failure; failure = await step().catch(unlessBug)) {
+    if (signal.aborted || performance.now() > endsAt) throw failure
+    await pause(againMs, signal)
+  }
+}
