@@ -149,7 +149,7 @@ describe('a wallet that names another bank (U8)', () => {
     const auditor = await auditorAt('bank-2')
     const wallet = await world.wallet('alice')
     await ended('bank', auditor)
-    expect(await wallet.recover(true)).toEqual({ outcomes: [], problem: undefined })
+    expect(await wallet.recover(true)).toEqual({ outcomes: [], unordered: 0, problem: undefined })
   })
 
   it('gives up open orders and returns if the former one has ended', async () => {

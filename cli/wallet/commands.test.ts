@@ -172,6 +172,32 @@ it('recover does not call an order open that the bank has refused', async () => 
   })
 })
 
+it('recover names tokens that somebody else has ordered, and fetches them only when asked, as unchecked', async () => {
+  world = await PartyWorld.start()
+  await world.scriptedAuditor()
+  const wallet = await world.wallet('alice', 5)
+  await wallet.withdraw(2)
+  await wallet.close()
+  const user = (...args: string[]) => run('user', ...args, '--dir', wallet.home.dir)
+  expect(json(await user('recover', '--unordered'))).toMatchObject({ unordered: 0, balance: { tokens: 2 } })
+  await world.bank.issueFinal({ holder: wallet.home.key.publicKey, count: 3 })
+  expect(await user('recover', '--no-json')).toMatchObject({
+    exitCode: 1,
+    output: expect.stringContaining('has not ordered: 3.'),
+  })
+  expect(JSON.parse((await user('recover')).output)).toMatchObject({
+    unordered: 3,
+    balance: { tokens: 2, unchecked: 0 },
+  })
+  expect(JSON.parse((await user('recover', '--unordered')).output)).toMatchObject({
+    unordered: 0,
+    balance: { tokens: 0, unchecked: 5 },
+    problem: { code: 'too_early' },
+  })
+  await user('return', '--unchecked')
+  expect(world.moneyOf(wallet)).toBe(5n)
+})
+
 it.for([
   ['payBy', 0, 5n],
   ['expiry', 1, 0n],

@@ -244,21 +244,39 @@ function addRecover(user: Command): void {
         'finish everything that is open, free what may be freed, and return tokens that are too old to pay; exits with 1 if money stays tied up',
       ),
   )
-    .examples('mupib user recover --user alice')
-    .does((output, options: UserOptions) =>
+    .option(
+      '--unordered',
+      'go on as after a restore, to fetch tokens of "bank issue"; no other program may pay with this key afterwards',
+    )
+    .examples('mupib user recover --user alice', 'mupib user recover --unordered --user alice')
+    .does((output, options: UserOptions & { unordered?: boolean }) =>
       withWallet(output, options, async wallet => {
-        const { outcomes, problem } = await wallet.recover(true)
+        if (options.unordered) await wallet.adoptUnordered()
+        const { outcomes, problem, unordered } = await wallet.recover(true)
         const rows = await Promise.all(outcomes.map(outcomeJson))
-        const result = { entries: rows, balance: wallet.balance(), ...(problem ? { problem: problem.toJSON() } : {}) }
+        const result = {
+          entries: rows,
+          unordered,
+          balance: wallet.balance(),
+          ...(problem ? { problem: problem.toJSON() } : {}),
+        }
         const trouble = problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''
-        output.result(result, () => outcomeTable(rows, 'nothing is open') + trouble + moneyAtFormerBank(wallet))
+        output.result(
+          result,
+          () => outcomeTable(rows, 'nothing is open') + trouble + unorderedText(unordered) + moneyAtFormerBank(wallet),
+        )
         const { isShortReturn } = await entriesModule()
         const hasFailed = ({ entry, problem }: Outcome) =>
           entry.kind === 'payment' ? holdsMoney(entry) : problem || (entry.kind === 'return' && isShortReturn(entry))
-        if (problem || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
+        if (problem || unordered > 0 || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
       }),
     )
 }
+
+const unorderedText = (count: number): string =>
+  count === 0
+    ? ''
+    : `\ntokens that your account has paid for and this wallet has not ordered: ${count}. Unless another program of yours spends them, fetch them before they expire: mupib user recover --unordered`
 
 function addReading(user: Command): void {
   chosen(user.command('balance').description('what the wallet holds, and the account at the bank'))

@@ -107,13 +107,14 @@ export class Orders {
 
   /**
    * Stores orders that the wallet's bank knows and the wallet does not, as open ones. One that the wallet named itself
-   * since its last restore shows that the store is an old copy, and so may a recovered one. Throws what asking throws.
+   * since its last restore shows that the store is an old copy, and so may a recovered one. Returns the number of tokens
+   * that it leaves alone because somebody else has ordered them; a restored wallet takes all. Throws what asking throws.
    */
-  find(): Promise<void> {
+  find(): Promise<number> {
     return this.#finding.run(() => this.#find())
   }
 
-  async #find(): Promise<void> {
+  async #find(): Promise<number> {
     const book = this.#book
     const { members, own, seed } = this.#home
     const { bank } = own
@@ -127,6 +128,7 @@ export class Orders {
     )
     const reopen = (order: string, count: number, time: number): Promise<void> =>
       book.note({ kind: 'withdrawal', number: book.nextNumber(), time, bank, order, count, publication: undefined })
+    let unordered = 0
     for (const { order, count, publication, isRecovered } of orders) {
       // a backup has tokens without the orders that brought them
       const arrived = Math.max(0, ...issuers.map(issuer => arrivedOf(book.store.group(issuer, publication))))
@@ -135,6 +137,7 @@ export class Orders {
       const namedAt = orderedAt(order, seed) ?? 0
       // a thief has passed on only a part
       if (arrived > 0 && (namedAt > 0 || book.restoration)) await reopen(order, count, Date.now())
+      else if (arrived > 0) unordered += count - arrived
       if (arrived > 0 || filled?.some(by => by === publication || publication === 0)) continue
       // whoever saw an order that the bank has refused or forgotten can send it again, so that one says nothing about the store
       const isReplayed = namedAt > 0 && (filled !== undefined || book.store.wasRefused(order))
@@ -142,8 +145,9 @@ export class Orders {
       const isNewer = isRecovered || namedAt > (book.restoration?.restoredAt ?? 0)
       if (isNewer && !isReplayed && !filled) await book.doubt(Date.now())
       const time = isReplayed ? namedAt : book.restoration?.restoredAt
-      if (time === undefined) continue
-      await reopen(order, count, time)
+      if (time === undefined) unordered += count
+      else await reopen(order, count, time)
     }
+    return unordered
   }
 }

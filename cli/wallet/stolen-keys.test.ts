@@ -266,6 +266,17 @@ describe('with the key of the bank', () => {
     expect((await wallet.recover(true)).outcomes).toEqual([])
   })
 
+  it('cannot hide an order of its own by passing on one of its tokens', async () => {
+    await wallet.returnTokens()
+    const handed = await world.bank.issueFinal({ holder: wallet.home.key.publicKey, count: 10 })
+    vi.spyOn(world.bank, 'issueFinal').mockResolvedValueOnce({ ...handed, tokens: handed.tokens.slice(0, 1) })
+    await wallet.withdraw(1)
+    expect(await wallet.recover(true)).toMatchObject({ unordered: 9 })
+    await wallet.adoptUnordered()
+    await wallet.recover()
+    expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
+  })
+
   it('answers an order that the wallet has not named with the tokens of another: both arrive', async () => {
     await wallet.returnTokens()
     const order = { holder: wallet.home.key.publicKey, count: 5 }

@@ -192,7 +192,7 @@ describe('withdrawing', () => {
     expect([counts(wallet), world.moneyOf(wallet)]).toEqual([[4, 0, 0], 6n])
     await expect(wallet.withdraw(7)).rejects.toMatchObject({ code: 'insufficient_funds' })
     expect(await wallet.history()).toHaveLength(1)
-    expect(await wallet.recover()).toEqual({ outcomes: [], problem: undefined })
+    expect(await wallet.recover()).toEqual({ outcomes: [], unordered: 0, problem: undefined })
   })
 
   it('drops an order whose tokens the ledger refuses, and has its money back', async () => {
@@ -246,7 +246,7 @@ describe('withdrawing', () => {
     const again = await world.bank.issueFinal({ holder, count: 3 })
     vi.spyOn(world.bank, 'issueFinal').mockResolvedValue(again)
     const listing = vi.spyOn(world.bank, 'ordersOf').mockResolvedValue([{ ...first!, publication: 0 }])
-    expect(await wallet.recover(true)).toEqual({ outcomes: [], problem: undefined })
+    expect(await wallet.recover(true)).toEqual({ outcomes: [], unordered: 0, problem: undefined })
     listing.mockResolvedValue([{ ...first!, publication: again.publication }])
     await wallet.recover(true)
     expect(wallet.balance()).toMatchObject({ tokens: 6, open: 0 })

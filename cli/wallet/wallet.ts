@@ -56,6 +56,13 @@ export interface Outcome<T extends Entry = Entry> {
   readonly isRefused?: boolean
 }
 
+export interface Recovered {
+  readonly outcomes: readonly Outcome[]
+  readonly problem: MupibError | undefined
+  /** Tokens for which the bank says that the account has paid, although this wallet has not ordered them. */
+  readonly unordered: number
+}
+
 /** Returns the error for a check of the store that the auditor has not answered. */
 function unconfirmed(cause: unknown, hint: string): MupibError {
   const { code, message } = toMupibError(cause)
@@ -175,13 +182,12 @@ export class Wallet {
    * came, and why restored tokens are still unchecked. Only an auditor's signed answer frees tokens.
    * @param mayBeOld also ask bank and auditor for what the store lacks, and then give back what is too old to pay
    */
-  async recover(
-    mayBeOld = this.restoration !== undefined,
-  ): Promise<{ readonly outcomes: readonly Outcome[]; readonly problem: MupibError | undefined }> {
+  async recover(mayBeOld = this.restoration !== undefined): Promise<Recovered> {
     const { news } = this.#context
     const unheard = await (mayBeOld ? news.catchUp() : news.refresh()).then(() => undefined, toMupibError)
     const canAsk = mayBeOld && !this.home.members.hasEnded('bank', this.home.own.bank)
-    const unasked = canAsk ? await this.#orders.find().then(() => undefined, toMupibError) : undefined
+    const found = canAsk ? await this.#orders.find().catch(toMupibError) : 0
+    const [unordered, unasked] = typeof found === 'number' ? [found] : [0, found]
     const unreviewed = await this.#reviewing
       .run(() => reviewWriteOffs(this.#context))
       .then(() => undefined, toMupibError)
@@ -197,7 +203,16 @@ export class Wallet {
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
     // only from a store that is known to be current, or some might be spent already
     if (mayBeOld && !unasked && !old) outcomes.push(...(await this.#returnLate()))
-    return { outcomes, problem: problem ?? unasked ?? old ?? unreviewed ?? unheard }
+    return { outcomes, unordered, problem: problem ?? unasked ?? old ?? unreviewed ?? unheard }
+  }
+
+  /**
+   * Lets `recover` fetch tokens that the bank's operator, or a thief of its key, has ordered. Another program may have
+   * spent some, so the wallet goes on as after a restore if there are any (U6). Throws what asking the bank throws.
+   */
+  async adoptUnordered(): Promise<void> {
+    await this.#context.news.catchUp()
+    if ((await this.#orders.find()) > 0) await this.book.doubt(Date.now())
   }
 
   /** Gives back tokens that are too old to pay. Those that have only just arrived or become free may be about to expire. */

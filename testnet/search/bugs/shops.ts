@@ -169,11 +169,7 @@ export const shopBugs: readonly PlantedBug[] = [
   bug(
     'later-orders-not-found',
     'a restored wallet never gets the tokens that were ordered after its backup',
-    change(
-      'cli/wallet/orders.ts',
-      'if (time === undefined) continue',
-      'if (time === undefined || (!isReplayed && BUG)) continue',
-    ),
+    change('cli/wallet/orders.ts', 'if (time === undefined)', 'if (time === undefined || (!isReplayed && BUG))'),
   ),
   bug(
     'order-follows-wallet',
