@@ -32,7 +32,7 @@ import { type AccountId, escrowEvent, moveEvent, type Posted, settleEvent } from
 import type { BooksDraft } from './books-draft.ts'
 import { askAgainAt, checkOpening, neededFor, type OpeningRequest, signedForMs } from './channel-rules.ts'
 import type { Context } from './context.ts'
-import { isDoubted, isOwed } from './doubted-channels.ts'
+import { clientKeyOf, isDoubted, isOwed } from './doubted-channels.ts'
 import { fundsError, noAccountError } from './errors.ts'
 import { collectDebt } from './lost-tokens.ts'
 import { isFormerKey } from './reputation.ts'
@@ -171,9 +171,12 @@ export class Channels implements ChannelOwner {
     if (members.bankOf(terms.bank)?.name !== name) return undefined
     // it may have had another key then
     if (!verifyChannel(channel, 'bank', members.certificate(terms.bank)!.publicKey, signatures.bank)) return undefined
-    // a store that was lost before the last recovery cannot have allowed for a later opening
-    const mayBeLost = terms.openBy <= channels.recoveredAt() + signedForMs
-    if (mayBeLost || tokens.isRecovering()) return signedFile(channel, terms, signatures, terms.openBy)
+    const file = signedFile(channel, terms, signatures, terms.openBy)
+    // A store that was lost before the last recovery cannot have allowed for a later opening. It has hardly signed for
+    // a key that is barred by now either, whose owner would be charged before anybody knows of a theft.
+    const mayBeLost =
+      terms.openBy <= channels.recoveredAt() + signedForMs && clientKeyOf(this.#context, file) !== 'barred'
+    if (mayBeLost || tokens.isRecovering()) return file
     throw new MupibError(
       'store_behind',
       `this bank signed channel ${channel}, which this store does not know: it is an old copy, or the key is stolen`,

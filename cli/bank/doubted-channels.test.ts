@@ -121,3 +121,12 @@ it('stops for the next thief too, whose openings no lost store can have signed, 
   await world.replaceBankKey('third key')
   expect(await doubted()).toMatchObject([{ channels: 1 }])
 })
+
+it('stops right after a recovery too, rather than charge a revoked user', async () => {
+  revoke(world.net, (await openAlice(30)).certificate.facts.fingerprint)
+  await world.replaceBankKey()
+  thiefOpens(alice)
+  await expect(world.bank.failed).rejects.toMatchObject({ code: 'store_behind' })
+  await world.replaceBankKey('third key')
+  expect(balance(alice)).toBe(30n)
+})

@@ -24,7 +24,8 @@ export interface DoubtedChannels {
 /** Returns whether a channel without escrow may be a thief's. */
 export const isDoubted = ({ home }: Context, { terms }: ChannelFile): boolean => home.members.isRevoked(terms.bank)
 
-function clientKeyOf(context: Context, { terms }: ChannelFile): ClientKey {
+/** Returns what the bank knows about the key that has signed as the client. */
+export function clientKeyOf(context: Context, { terms }: ChannelFile): ClientKey {
   const key = toHex(terms.client)
   const account = context.accounts.account(context.accounts.heirOf(key))
   if (!account) return 'unknown'
