@@ -149,6 +149,8 @@ export class Issuing {
       store.putExpiring(times.expiry, number),
       ...shares.flatMap(share => store.putOrder({ ...share, publication: number })),
     ])
+    // if store and key are lost before the ledger's answer, only this tells it from a thief's (`formerKeys`)
+    this.#context.log({ kind: 'publication_signed', number, digest: record.digest })
     this.#records.append('publication', record)
   }
 
@@ -176,7 +178,7 @@ export class Issuing {
 
 /** Signs and hashes the tokens of a publication's shares, and lets others work in between. Throws `stopped`. */
 export async function signTokens(
-  { sequences }: Context,
+  { sequences }: Pick<Context, 'sequences'>,
   { network, signer: bank, number: publication, value, issuedAt, payBy, expiry }: Omit<Publication, 'kind' | 'hashes'>,
   shares: readonly HolderShare[],
   key: SigningKey,

@@ -132,6 +132,8 @@ it('but not for a thief’s publication, which the log does not call published',
   await expect(honest.issueFinal(order)).rejects.toMatchObject({ code: 'stopped' })
   await honest.close()
   expect(log.mock.calls.flat().filter(event => 'publication' in event)).toEqual([{ kind: 'published', publication: 1 }])
+  const signed = log.mock.calls.flat().filter(({ kind }) => kind === 'publication_signed')
+  expect((await bank.publications()).map(({ digest }, at) => digest === signed[at].digest)).toEqual([true, false])
 })
 
 it('also if the tokens have expired, and somebody else comes first', async () => {
