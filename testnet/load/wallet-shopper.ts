@@ -5,7 +5,7 @@ import { atMost } from '../../cli/shared/timers.ts'
 import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../cli/wallet/entries.ts'
 import { openWalletHome } from '../../cli/wallet/home.ts'
 import { backUp } from '../../cli/wallet/operations.ts'
-import { Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
+import { type Recovered, Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
 import {
@@ -46,7 +46,7 @@ export class WalletShopper extends Shopper {
   /** When the last complete recovery began, in milliseconds since 1970. */
   #askedAt = 0
   /** How far the last recovery came with each open entry. */
-  #recovered: Awaited<ReturnType<Wallet['recover']>> | undefined
+  #recovered: Recovered | undefined
 
   private constructor(wallet: Wallet, options: ShopperOptions) {
     super(wallet.home, options)
@@ -154,8 +154,9 @@ export class WalletShopper extends Shopper {
     const { signal } = this.leaving
     let latest = entry
     const endsAt = givesUpAt(entry)
+    const recover = this.#recoveries()
     while (isOpen(latest) && !signal.aborted && Date.now() < endsAt) {
-      await atMost(endsAt - Date.now(), this.#recover())
+      await atMost(endsAt - Date.now(), recover())
       while (this.#restarting !== undefined) await this.#restarting
       const stored = this.#stored(entry)
       if (!stored) return undefined
@@ -218,9 +219,22 @@ export class WalletShopper extends Shopper {
   async #recoverWhile(isNeeded: () => boolean): Promise<void> {
     const since = performance.now()
     const { signal } = this.leaving
+    const recover = this.#recoveries()
     while (isNeeded() && !signal.aborted) {
-      await this.#recover()
+      await recover()
       await pauseAfter(since, signal)
+    }
+  }
+
+  /**
+   * Returns what a waiter calls after each pause. The first call recovers, and later ones only if nobody else has since: a
+   * recovery goes through all open entries, so one for each waiter and pause would be quadratic work.
+   */
+  #recoveries(): () => Promise<void> {
+    let seen = this.#askedAt
+    return async () => {
+      if (seen === this.#askedAt) await this.#recover()
+      seen = this.#askedAt
     }
   }
 
