@@ -200,6 +200,9 @@ export class Bank {
       if (recover) await recoverIssued(context, client, bank.#returns, heads)
       // an old copy may lack the answer to a publication, and that it was ever submitted
       bank.#publishUpTo = Math.max(bank.#publishUpTo, heads.publication.number)
+      // the ledger refuses what a dead certificate has left unpublished, and would refuse the next orders along with it
+      const next = context.tokens.tokenUse(bank.#publishUpTo + 1)
+      if (next && !home.members.isValid(next.bank, Date.now())) bank.#publishUpTo += 1
       void bank.#records.submitOpen('publication', bank.#publishUpTo)
       void bank.#records.submitOpen('return')
       await bank.#issuing.resume()

@@ -81,6 +81,14 @@ it('recovers after a thief has filled the books with a deposit, and takes that b
   expect(await deposit()).toMatchObject({ balance: 5n })
 })
 
+it('refunds what the revoked key has left unpublished, before an honest order can fail with it', async () => {
+  const { key } = await openAccount(world.bank, world.net, 'user', 'anybody', 5)
+  await world.bank.issue({ holder: key.publicKey, count: 5 })
+  await world.replaceBankKey()
+  await eventually(() => expect(balance(key.publicKey)).toBe(5n))
+  await world.user(1)
+})
+
 it('turns nobody’s money into tokens who could not return them', async () => {
   const order = { holder: toHex(keyOf('auditor').publicKey), count: 1 }
   const operator = ownService(identityOf(world.bank.home), world.urlOf('bank'))
