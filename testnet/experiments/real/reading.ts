@@ -125,7 +125,8 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   for (const step of isDeciding ? run.field.lastSteps : []) await step().catch(error => leave(unlessBug(error).message))
   let isFlushed = isDeciding && (await flushAll(marketOf(run)))
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
-  if (!(await atMost(limitMs, checked))) leave('a restored wallet has unchecked tokens')
+  // a till may still bring back a lost sale, whose tokens stay unchecked while they are queued
+  if (!(await flushingUntil(checked, limitMs, flush))) leave('a restored wallet has unchecked tokens')
   // only on request, since they count in the run's figures
   if (isIdle && isFlushed && run.manifest.phases.rest !== undefined) {
     for (const failure of await failedLastPurchases(run)) leave(failure)
