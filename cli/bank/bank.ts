@@ -25,6 +25,7 @@ import type { GivenBack } from '../shared/payment.ts'
 import { commandReachMs, reachLedger } from '../shared/reach-ledger.ts'
 import type { OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
+import { atMost } from '../shared/timers.ts'
 import { type Account, partyRoles, type Redemption, type Starts } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import { bookCash } from './cash.ts'
@@ -200,11 +201,12 @@ export class Bank {
       if (recover) await recoverIssued(context, client, bank.#returns, heads)
       // an old copy may lack the answer to a publication, and that it was ever submitted
       bank.#publishUpTo = Math.max(bank.#publishUpTo, heads.publication.number)
-      // the ledger refuses what a dead certificate has left unpublished, and would refuse the next orders along with it
-      const next = context.tokens.tokenUse(bank.#publishUpTo + 1)
-      if (next && !home.members.isValid(next.bank, Date.now())) bank.#publishUpTo += 1
       void bank.#records.submitOpen('publication', bank.#publishUpTo)
       void bank.#records.submitOpen('return')
+      const next = context.tokens.tokenUse(bank.#publishUpTo + 1)
+      // the ledger refuses what a dead certificate has left unpublished, and would refuse the next orders along with it
+      if (next && !home.members.isValid(next.bank, Date.now()))
+        await atMost(commandReachMs, Promise.allSettled([bank.#publish(bank.#publishUpTo + 1)]))
       await bank.#issuing.resume()
       await bank.#channels.resume(recover)
       if (recover) await context.write([context.tokens.putRecovering(false)])

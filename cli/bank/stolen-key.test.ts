@@ -85,7 +85,7 @@ it('refunds what the revoked key has left unpublished, before an honest order ca
   const { key } = await openAccount(world.bank, world.net, 'user', 'anybody', 5)
   await world.bank.issue({ holder: key.publicKey, count: 5 })
   await world.replaceBankKey()
-  await eventually(() => expect(balance(key.publicKey)).toBe(5n))
+  expect(balance(key.publicKey)).toBe(5n)
   await world.user(1)
 })
 
