@@ -256,6 +256,14 @@ export type Seen =
   | { readonly type: 'accomplice'; readonly user: string; readonly paid: string; readonly frozen: number }
   /** Payments with the same tokens that a thief had prepared, and for how many a till has delivered after the revocation. */
   | { readonly type: 'bait'; readonly offered: number; readonly delivered: number }
+  /** What the account of somebody who has done nothing has gained by a theft at its bank, in minor units, and the findings against it. */
+  | {
+      readonly type: 'bystander'
+      readonly party: string
+      readonly isThiefs: boolean
+      readonly gain: string
+      readonly findings: number
+    }
   /** A thief has answered a party's request, by method and path, which asked about these payments. */
   | { readonly type: 'lie'; readonly to: string; readonly route: string; readonly payments: readonly string[] }
   /** An operator has paid for a payment that a lost store had approved under a retired key. Its tokens go into no block. */

@@ -62,7 +62,13 @@ export const floodsBy = {
 } as const
 
 /** A thief's block holds a payment before the auditor's does, an earlier one, one without its signature, or made-up tokens. */
-export const thiefTricks = ['ahead', 'again', 'unsigned', 'madeUp'] as const
+export const auditorTricks = ['ahead', 'again', 'unsigned', 'madeUp'] as const
+
+/** A thief books money or orders tokens as a bank's operator. Or it signs records: of tokens, of their return, of channels without escrow. */
+export const bankTricks = ['deposit', 'debit', 'issue', 'mint', 'refund', 'channel'] as const
+
+const thiefTricks = [...auditorTricks, ...bankTricks] as const
+export type Trick = (typeof thiefTricks)[number]
 
 /** A thief answers a request with an error, with the reply to an earlier one, with a made-up yes, or with a made-up no. */
 export const thiefLies = ['refuse', 'repeat', 'confirm', 'deny'] as const
@@ -142,10 +148,10 @@ const actions = {
   }),
   /** The member is admitted with a new key, and started again with it. */
   admit: party(/^((bank|auditor)(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
-  /** A thief signs token blocks with an auditor's key, or publications with a bank's. When the fault ends, the key is revoked and replaced. */
+  /** A thief uses the key of a bank or an auditor. When the fault ends, the key is revoked and replaced. */
   stealKey: z.strictObject({
     member: z.enum(['bank', 'bank-2', 'auditor', 'auditor-2']),
-    /** With none, the thief of a bank publishes nothing. */
+    /** The thief uses those that fit the member. */
     tricks: z.array(z.enum(thiefTricks)).default([...thiefTricks]),
     /** A vendor brings an auditor approvals and transfers that the thief has signed. */
     accomplice: z.boolean().default(false),
@@ -421,3 +427,9 @@ export const isLossOf = (party: string, fault: Fault): boolean =>
 /** Returns whether a fault lets a thief answer in a member's place. */
 export const isImpostorOf = (name: string, fault: Fault): boolean =>
   fault.action === 'stealKey' && fault.member === name && fault.lies.length > 0
+
+/** Returns the banks at which a thief plays tricks. */
+export const defraudedBanks = ({ faults }: Manifest): string[] =>
+  ['bank', 'bank-2'].filter(bank =>
+    faults.some(fault => fault.action === 'stealKey' && fault.member === bank && fault.tricks.length > 0),
+  )

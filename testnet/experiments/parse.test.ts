@@ -270,6 +270,11 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
+      'a thief whose tricks need another key',
+      'faults:\n  - stealKey: {member: auditor, tricks: [mint]}',
+      ['2:41 faults[0].stealKey.tricks: none works with this key (write ahead or again or unsigned or madeUp)'],
+    ],
+    [
       'a word that would switch a lag on',
       'network: {byzantine: {v1: {name: lying-peer, lags: no}}}',
       ['1:52 network.byzantine.v1.lags: is no switch (write true or false)'],

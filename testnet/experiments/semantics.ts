@@ -6,7 +6,7 @@ import { limits } from '../../proto/limits.ts'
 import { lockSuite } from '../../proto/locks/suites.ts'
 import { sum } from '../shared/lists.ts'
 import type { Flaw } from './explain.ts'
-import { type Fault, floodsBy, type Manifest, newcomersOf } from './manifest.ts'
+import { auditorTricks, bankTricks, type Fault, floodsBy, type Manifest, newcomersOf } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
 import { stretchesOf } from './real/schedule.ts'
 import { type Path, timeText } from './schema.ts'
@@ -160,6 +160,11 @@ function idleIn(fault: Fault, at: number, { network, load }: Manifest): Flaw[] {
     ]
   if (fault.action === 'flood' && fault.signer && fault.what !== 'claims')
     return [{ path: [...path, 'signer'], message: 'signs only claims', hint: 'write "what: claims"' }]
+  if (fault.action === 'stealKey' && fault.tricks.length > 0) {
+    const fitting = fault.member.startsWith('bank') ? bankTricks : auditorTricks
+    if (!fitting.some(trick => fault.tricks.includes(trick)))
+      return [{ path: [...path, 'tricks'], message: 'none works with this key', hint: `write ${fitting.join(' or ')}` }]
+  }
   if (
     network.validators === 1 &&
     ('links' in fault || ['cut', 'partition', 'isolate', 'bridge', 'followLeader'].includes(fault.action))

@@ -5,21 +5,24 @@ import type { PresentedPayment } from '../../cli/shared/payment.ts'
 import { connectLedger } from '../../node/client/client.ts'
 import { readGenesis, readIdentity } from '../../node/config.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
-import { type Digest, sha256 } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/hash.ts'
 import { signatureBytes } from '../../proto/keys.ts'
-import { type SignedRecord, signRecord } from '../../proto/records.ts'
-import type { Actor, NetworkFiles } from '../network/folders.ts'
+import type { SignedRecord } from '../../proto/records.ts'
+import { bankTricks, type Trick } from '../experiments/manifest.ts'
+import { bankOperator } from '../network/accounts.ts'
+import type { Actor } from '../network/folders.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
 import type { Accomplice } from './accomplice.ts'
 import type { Baiter } from './baiter.ts'
+import { type BankThief, frauds } from './bank-thief.ts'
 import { type GenesisClient, signBlock } from './genesis-client.ts'
+import type { Market } from './market.ts'
 import { unlessBug } from './shopper.ts'
 import type { WalletShopper } from './wallet-shopper.ts'
 
 const lookEveryMs = 20
-const publishEveryMs = 150
-const dayMs = 86_400_000
+const fraudPauseMsMax = 300
 
 /** Share of the overheard payments that lead to a block, and of those that lead to a claim. */
 const theftShare = 0.4
@@ -47,7 +50,7 @@ export interface KeyTheft {
   readonly owner: Actor
   /** Those whose payments to an auditor are overheard. */
   readonly users: readonly WalletShopper[]
-  readonly tricks: readonly (keyof typeof tricks)[]
+  readonly tricks: readonly Trick[]
   /** Brings the auditor what the thief has approved. */
   readonly accomplice: Accomplice | undefined
   /** Has the thief prepare payments for an honest till. */
@@ -77,35 +80,44 @@ async function layBait(thief: GenesisClient, theft: KeyTheft): Promise<void> {
 
 async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletShopper): Promise<void> {
   const { random, signal } = theft
+  const chosen = theft.tricks.filter((trick): trick is keyof typeof tricks => trick in tricks)
   const heard = new Map<number, PresentedPayment>()
   const steal = (newest: PresentedPayment): Promise<void> =>
-    putInBlock(thief, theft, tricks[random.pick(theft.tricks)](newest, random.pick([...heard.values()])))
+    putInBlock(thief, theft, tricks[random.pick(chosen)](newest, random.pick([...heard.values()])))
   const isDrawn = (): boolean => !signal.aborted && random.fraction() < theftShare
   for (; !signal.aborted; await pause(lookEveryMs, signal))
     for (const entry of user.wallet.book.openEntries) {
       if (entry.kind !== 'payment' || entry.payment.auditor !== thief.name || heard.has(entry.number)) continue
       heard.set(entry.number, entry.payment)
-      if (theft.tricks.length > 0 && isDrawn()) await steal(entry.payment).catch(unlessBug)
+      if (chosen.length > 0 && isDrawn()) await steal(entry.payment).catch(unlessBug)
       if (theft.accomplice && isDrawn()) await theft.accomplice.claim(thief, entry.payment, random).catch(unlessBug)
     }
 }
 
-/** Publishes single tokens that nobody has paid for, and that nobody spends. */
-async function publish(thief: GenesisClient, theft: KeyTheft, { members, timing }: Genesis): Promise<void> {
-  if (theft.tricks.length === 0) return
-  const { tokenValue: value } = members.find(({ name }) => name === thief.name)!
-  const publishOne = async (): Promise<void> => {
-    const { number, digest: previous } = await thief.ledger.sequenceHead('publication')
-    const issuedAt = Date.now()
-    const terms = { value, issuedAt, payBy: issuedAt + dayMs, expiry: issuedAt + dayMs + timing.settlementMs }
-    const content = { ...thief.heading, number: number + 1, previous, ...terms, hashes: sha256(Buffer.from(previous)) }
-    await submit(thief, theft, signRecord({ kind: 'publication', ...content }, thief.key))
+/** Repeats all tricks side by side. Their order is drawn, because the first record may stop the bank. */
+async function defraud(client: GenesisClient, theft: KeyTheft, market: Market, { timing }: Genesis): Promise<void> {
+  const { owner, random, signal } = theft
+  const thief: BankThief = {
+    ...client,
+    market,
+    random,
+    settlementMs: timing.settlementMs,
+    call: bankOperator(market.files, owner),
+    submit: record => submit(client, theft, record),
   }
-  for (; !theft.signal.aborted; await pause(publishEveryMs, theft.signal)) await publishOne().catch(unlessBug)
+  const play = async (fraud: (thief: BankThief) => Promise<unknown>): Promise<void> => {
+    for (;;) {
+      await pause(random.integer(0, fraudPauseMsMax), signal)
+      if (signal.aborted) return
+      await fraud(thief).catch(unlessBug)
+    }
+  }
+  await Promise.all(bankTricks.filter(trick => theft.tricks.includes(trick)).map(trick => play(frauds[trick])))
 }
 
 /** Uses the key until the signal aborts. Throws only for bugs. */
-export async function useStolenKey({ genesisFile, peersFile }: NetworkFiles, theft: KeyTheft): Promise<void> {
+export async function useStolenKey(market: Market, theft: KeyTheft): Promise<void> {
+  const { genesisFile, peersFile } = market.files
   const { owner, users, signal } = theft
   const { seed, key } = readIdentity(owner.keyFile)
   const genesis = readGenesis(genesisFile)
@@ -116,7 +128,7 @@ export async function useStolenKey({ genesisFile, peersFile }: NetworkFiles, the
   const thief = { name: owner.name, key, heading, ledger: await connectLedger({ genesis, seed, peersFile }) }
   const work =
     owner.kind === 'bank'
-      ? [publish(thief, theft, genesis)]
+      ? [defraud(thief, theft, market, genesis)]
       : [...users.map(user => signBlocks(thief, theft, user)), layBait(thief, theft)]
   try {
     await unlessAborted(signal, Promise.all(work))

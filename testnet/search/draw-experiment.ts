@@ -10,7 +10,16 @@ import { withOtherLoad } from './loads.ts'
 import { inSlowMotion, slowMotionFrom } from './slow-motion.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
 import { tightLimitsFrom } from './tight-limits.ts'
-import { impostorsFrom, keyAndStoreFrom, once, withImpostor, withKeyAndStoreLost, withTwists } from './twists.ts'
+import {
+  bankTheftsFrom,
+  impostorsFrom,
+  keyAndStoreFrom,
+  once,
+  withBankTheft,
+  withImpostor,
+  withKeyAndStoreLost,
+  withTwists,
+} from './twists.ts'
 
 const asText = (ms: number): string => `${ms}ms`
 
@@ -87,6 +96,7 @@ export function drawExperiment(seed: number): Manifest {
     attack.push({ every: '250ms', oldWallet: {} })
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
   if (seed >= impostorsFrom) return withImpostor(seed, manifest)
+  if (seed >= bankTheftsFrom) return withBankTheft(seed, manifest)
   if (seed >= feignedLagFrom) return withFeignedLag(seed, manifest, heavy)
   if (seed >= spentBudgetsFrom) return withSpentBudgets(seed, manifest)
   if (seed >= keyAndStoreFrom) return withKeyAndStoreLost(seed, manifest)

@@ -71,6 +71,12 @@ test.for<Case>([
     faults: [{ for: '300ms', stealKey: { member: 'auditor', tricks: [], bait: true } }],
   },
   {
+    bug: 'former-key-charged',
+    finding: /a theft has changed the money of/,
+    faults: [{ stealKey: { member: 'bank' } }],
+    load: { rate: 5 },
+  },
+  {
     bug: 'thiefs-decline-final',
     finding: /has delivered what was settled/,
     faults: [{ stealKey: { member: 'auditor', tricks: [], lies: ['deny'] } }],

@@ -1,7 +1,7 @@
 // Schedules whose faults last for minutes. Other schedules are over before most timeouts of the programs run out, and
 // before their pauses have grown.
 import { Random } from '../../consensus/random.ts'
-import type { Fault, Manifest } from '../experiments/manifest.ts'
+import { type Fault, isLossOf, type Manifest } from '../experiments/manifest.ts'
 import { isSlowRun } from './twists.ts'
 
 /** From this seed on, a schedule is that of a seed so much lower, in slow motion. */
@@ -16,9 +16,11 @@ export function inSlowMotion(seed: number, manifest: Manifest): Manifest {
   if (isSlowRun(manifest) || network.processors !== undefined) return manifest
   const factor = Math.ceil(new Random(seed).fork(96).pick([60_000, 150_000, 300_000]) / phases.faults)
   const stretch = <Ms extends number | undefined>(ms: Ms): Ms => (ms && ms * factor) as Ms
+  const theft = faults.find(fault => fault.action === 'stealKey' && fault.member === 'bank')
   const stretched = (fault: Fault): Fault => ({
     ...fault,
-    at: stretch(fault.at),
+    // a theft is not stretched, and a later loss would take back what the operator has put right
+    at: theft && isLossOf('bank', fault) ? stretch(theft.at) + fault.at - theft.at : stretch(fault.at),
     lasts: busy.includes(fault.action) ? (fault.lasts ?? phases.faults - fault.at) : stretch(fault.lasts),
     every: stretch(fault.every),
     ...('validFor' in fault && { validFor: stretch(fault.validFor) }),

@@ -3,13 +3,16 @@ import { pauses } from '../../cli/vendor/retries.ts'
 import { Random } from '../../consensus/random.ts'
 import {
   type Action,
+  auditorTricks,
+  bankTricks,
   changesCertificate,
   type Fault,
   isLossOf,
   type Manifest,
+  type Trick,
   thiefLies,
-  thiefTricks,
 } from '../experiments/manifest.ts'
+import { stretchesOf } from '../experiments/real/schedule.ts'
 
 /** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
 const twists = [
@@ -116,7 +119,10 @@ function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor
     lasts: random.pick([400, 1_000, phases.faults]),
     every: undefined,
   }
-  const tricks = random.shuffle([...thiefTricks]).slice(random.below(thiefTricks.length))
+  // tokens that a thief has ordered would expire before their owner looks for them
+  const atBank = bankTricks.filter(trick => trick !== 'issue' || manifest.network.tokenLife === undefined)
+  const known: readonly Trick[] = member === 'bank' ? atBank : auditorTricks
+  const tricks = random.shuffle([...known]).slice(random.below(known.length))
   const accomplice = random.chance(0.6)
   // the auditor stops at the first block of a thief, and would take few claims
   const isQuiet = accomplice && random.chance(0.6) && member === 'auditor'
@@ -156,6 +162,35 @@ export function withKeyAndStoreLost(seed: number, plain: Manifest): Manifest {
   const loss: Fault = { at, lasts: 300, every: undefined, action, nodes: ['auditor'], rejoin: true }
   // a start with the revoked key takes half a minute to fail, in which a busy load would use up the run's events
   return { ...rekeyed, load: { ...rekeyed.load, probes: 1 }, faults: [...rekeyed.faults, loss] }
+}
+
+/** From this seed on, schedules have `withBankTheft` in place of the twists. */
+export const bankTheftsFrom = 8_500_000
+
+/** A thief has the bank's key. The bank may lose its store meanwhile, or its next key soon afterwards. */
+export function withBankTheft(seed: number, plain: Manifest): Manifest {
+  const random = new Random(seed).fork(99)
+  const others = plain.faults.filter(fault => !('member' in fault))
+  const robbed = withTheft(random, { ...plain, faults: others }, 'bank', false)
+  const theft = robbed.faults.find(fault => fault.action === 'stealKey')
+  if (!theft) return plain
+  const end = Math.min(theft.at + theft.lasts!, plain.phases.faults)
+  const at = random.between(theft.at + 1, end - 1)
+  const more = random.pick<Fault[]>([
+    [],
+    [{ ...once, at, action: 'oldSnapshot', nodes: ['bank'], rejoin: true }],
+    // this soon after a recovery, a channel would take a deposit out of the operator's reach (docs/security.md)
+    [{ ...theft, at: end + 2_500, lasts: 700, tricks: ['channel'] }],
+  ])
+  const faultsMs = Math.max(plain.phases.faults, ...more.map(({ at, lasts = 0 }) => at + lasts))
+  // the others happen once and end in time, or they would hold up the first recovery
+  const ended = robbed.faults.flatMap(fault =>
+    stretchesOf([fault], plain.phases.faults)
+      .slice(0, 1)
+      .map(({ from, to }) => ({ ...fault, lasts: to - from || undefined, every: undefined })),
+  )
+  const faults = faultsMs > plain.phases.faults ? ended : robbed.faults
+  return { ...robbed, phases: { ...robbed.phases, faults: faultsMs }, faults: [...faults, ...more] }
 }
 
 /** From this seed on, schedules have `withImpostor` in place of the twists. */

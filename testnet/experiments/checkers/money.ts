@@ -18,6 +18,13 @@ export const moneyBalances: Checker = run => {
         inquiry.broken(`${name}: ${left} on one side, ${right} on the other${fault ? ` (${fault})` : ''}`)
     if (books.length > 0) inquiry.restsOn(`${counted(books.length, 'account')} balanced to the unit`)
   }
+  for (const { party, isThiefs, gain, findings } of eventsOf(run, 'bystander')) {
+    inquiry.checked += 1
+    // the thief's own money may still be in one of its channels
+    if (isThiefs ? BigInt(gain) > 0n : gain !== '0')
+      inquiry.broken(`a theft has changed the money of ${party} by ${gain}`)
+    if (!isThiefs && findings > 0) inquiry.broken(`${party} is blamed for a thief's channel`)
+  }
   checkChannelMoney(inquiry, run)
   return inquiry.finding()
 }

@@ -25,7 +25,7 @@ interface BankRow {
   readonly redeemed: number
   readonly returned: number
   readonly expired: number
-  /** The books say that nobody has paid for it. */
+  /** The books say that a thief has made it. */
   readonly isUnpaid: boolean
 }
 
@@ -131,19 +131,19 @@ async function buyersOf(
   return buyers
 }
 
-/** How a bank's books name a publication that it has not made, or cannot read. */
-const unpaidFault = /paid for the tokens of publication (\d+),/
-
 interface BankBooks {
   readonly outstandingTokens: readonly BankRow[]
-  readonly check: { readonly faults: readonly string[] }
+  readonly stolen: { readonly publications: readonly number[] }
 }
 
 async function issuedBy([bank, call]: readonly [string, Operator]): Promise<BankRow[]> {
   const books = await atMost(answerLimitMs, call<BankBooks>('GET', '/books'))
   if (!books) throw new MupibError('timeout', `${bank} does not show its books`)
-  const unpaid = books.check.faults.map(fault => Number(unpaidFault.exec(fault)?.[1]))
-  return books.outstandingTokens.map(row => ({ ...row, bank, isUnpaid: unpaid.includes(row.publication) }))
+  return books.outstandingTokens.map(row => ({
+    ...row,
+    bank,
+    isUnpaid: books.stolen.publications.includes(row.publication),
+  }))
 }
 
 /** What faults have put out of the books' reach. */
@@ -183,8 +183,7 @@ async function accountsOf(
       const known = faults.flatMap(saleIn).filter(({ payment }) => disputed.has(payment))
       const left = String(BigInt(expected) - sumOf(known.map(({ settled }) => settled)))
       const right = String(BigInt(found) - sumOf(known.map(({ delivered }) => delivered)))
-      // `countMoney` looks at unpaid publications
-      const fault = faults.find(text => !unpaidFault.test(text) && !known.some(sale => sale.fault === text))
+      const fault = faults.find(text => !known.some(sale => sale.fault === text))
       return { name: `${check} (${auditor})`, left, right, fault }
     },
   )

@@ -7,6 +7,7 @@ import { unlessAborted } from '../../../cli/shared/interrupt.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { networkLimits } from '../../../node/p2p/limits.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { openBystanders, readBystanders } from '../../load/bystanders.ts'
 import { groupOf, tillName } from '../../load/channels/parties.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { type Market, openMarket } from '../../load/market.ts'
@@ -25,7 +26,7 @@ import { openScratch } from '../../shared/scratch.ts'
 import { whenPassed } from '../../shared/waiting.ts'
 import type { Engine, EngineOptions, EngineRun } from '../engine.ts'
 import type { Seen } from '../history.ts'
-import { type Manifest, newcomersOf } from '../manifest.ts'
+import { defraudedBanks, type Manifest, newcomersOf } from '../manifest.ts'
 import { misbehaviourOf } from '../misbehaviour.ts'
 import { flushAll } from './books.ts'
 import { addChannelParties, startChannels } from './channel-load.ts'
@@ -181,6 +182,9 @@ async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[
   const rules = baseRules(manifest)
   if (rules) await links.put(baseLinks, ruleAll(directionsOf(field.validators), rules))
   progress('users get certificates, accounts and tokens')
+  const defrauded = defraudedBanks(manifest)
+  if (defrauded.length > 0) await openBystanders(market)
+  for (const bank of defrauded) field.lastSteps.push(() => readBystanders(market, bank, seen => recorder.see(seen)))
   const { purchases, probes } = await openLoads(manifest, market, recorder, seed, cleanups)
   const run: RealRun = {
     manifest,

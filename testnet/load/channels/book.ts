@@ -36,7 +36,7 @@ export async function readChannelBooks(
     const statement = await statementAt(bank, key)
     const { reputation } = await bank<{ reputation: number }>('GET', `/reputation/${key}`)
     statements.set(name, statement)
-    const deposited = sumOf(statement, 'deposit')
+    const deposited = String(BigInt(sumOf(statement, 'deposit')) + BigInt(sumOf(statement, 'debit')))
     see({ type: 'account', party: name, deposited, balance: statement.account.balance, reputation })
   }
   for (const { channel, client, till } of channels) {

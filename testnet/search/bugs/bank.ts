@@ -112,4 +112,61 @@ export const bankBugs: readonly PlantedBug[] = [
     'a bank goes on with an old store after the ledger has refused a number as used',
     change('cli/bank/own-records.ts', "if (refusal === 'number_used')", "if (refusal === 'number_used' && !BUG)"),
   ),
+  bug(
+    'former-key-charged',
+    'a thief’s channel from a former or revoked key is charged to its owner',
+    change(
+      'cli/bank/doubted-channels.ts',
+      "clientKeyOf(context, file) === 'present'",
+      "clientKeyOf(context, file) === 'present' || BUG",
+    ),
+  ),
+  bug(
+    'heir-frozen',
+    'a thief’s channel from a former key keeps its owner from spending',
+    change('cli/bank/context.ts', 'isOwed(this, file)', 'isOwed(this, file) || BUG'),
+  ),
+  bug(
+    'thiefs-deposit-pledged',
+    'a thief’s channel keeps the operator from taking the thief’s deposit back',
+    change('cli/bank/cash.ts', '!isDoubted(context, file)', '!isDoubted(context, file) || BUG'),
+  ),
+  bug(
+    'thiefs-deposit-escrowed',
+    'a recovery pays a thief’s channel from the thief’s deposit',
+    change('cli/bank/channels.ts', '&& this.#holdsDoubted', '&& this.#holdsDoubted && !BUG'),
+  ),
+  bug(
+    'made-up-channel-a-fault',
+    'the books ask for a deposit for a thief’s channel, for ever',
+    change(
+      'cli/bank/statements.ts',
+      'isUnbacked && isDoubted(context, file)',
+      'isUnbacked && isDoubted(context, file) && !BUG',
+    ),
+  ),
+  bug(
+    'made-up-holder-owed',
+    'the books fail for ever after a thief has returned tokens under a made-up key',
+    change('cli/bank/statements.ts', 'if (!mayBeThiefs)', 'if (!mayBeThiefs || BUG)'),
+  ),
+  bug(
+    'tokens-for-a-vendor',
+    'a thief turns a vendor’s money into tokens that nobody can return',
+    change('cli/bank/bank.ts', "role && role !== 'user'", "role && role !== 'user' && !BUG"),
+  ),
+  bug(
+    'second-thief-unnoticed',
+    'a bank that has just recovered takes any unknown channel for a lost store’s',
+    change(
+      'cli/bank/channels.ts',
+      'mayBeLost || tokens.isRecovering()',
+      'mayBeLost || tokens.isRecovering() || (channels.isRecovered() && BUG)',
+    ),
+  ),
+  bug(
+    'thiefs-order-charged',
+    'a recovery charges whomever a thief has named in a publication',
+    change('cli/bank/lost-tokens.ts', 'publication <= upTo', 'publication <= upTo || BUG'),
+  ),
 ]

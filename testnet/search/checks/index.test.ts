@@ -40,6 +40,13 @@ test('whoever alters a token is charged for it', () => {
   expect(broken(charging(0))).toEqual(['altered tokens are charged to whoever spends them'])
 })
 
+test('a theft at the bank leaves bystanders as they were, and brings the thief’s own accounts nothing', () => {
+  const idle = { type: 'bystander', party: 'heir', isThiefs: false, gain: '0', findings: 0 } as const
+  expect(broken(idle, { ...idle, isThiefs: true, gain: '-1', findings: 1 })).toEqual([])
+  for (const harm of [{ gain: '-1' }, { gain: '1' }, { findings: 1 }, { isThiefs: true, gain: '1' }])
+    expect(broken({ ...idle, ...harm })).toHaveLength(1)
+})
+
 test('a thief’s vendor gets nothing after the revocation', () => {
   expect(broken({ type: 'accomplice', user: '', paid: '0', frozen: 2 })).toEqual([])
   expect(broken({ type: 'accomplice', user: '', paid: '3', frozen: 0 })).toHaveLength(1)

@@ -6,6 +6,7 @@ import { MupibError } from '../../../../proto/errors.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
 import { type Actor, editConfig } from '../../../network/folders.ts'
+import { jsonLines } from '../../../network/logs.ts'
 import { pause } from '../../../shared/waiting.ts'
 import type { Manifest } from '../../manifest.ts'
 import type { FaultContext } from './fault.ts'
@@ -47,11 +48,17 @@ export const isMember = (name: string): boolean => !/^(vendor|till|client|user)/
 
 export const certificateIn = (folder: string): string => path.join(folder, 'certificate.pem')
 
-/** A recovery needs it for the tokens that it signed. Those of `stealKey` name no orders, so `upTo` does not matter. */
-function keepFormerKey({ folder, keyFile, configFile }: Actor, file: string): void {
+/** A recovery needs it for the tokens that it signed. */
+function keepFormerKey({ folder, keyFile, configFile, logFile }: Actor, file: string, isStolen: boolean): void {
+  const published = jsonLines<{ event: string; publication: number }>(logFile).filter(
+    ({ event }) => event === 'published',
+  )
+  const upTo = isStolen
+    ? published.reduce((most, { publication }) => Math.max(most, publication), 0)
+    : Number.MAX_SAFE_INTEGER
   fs.renameSync(keyFile, path.join(folder, file))
   editConfig<{ formerKeys?: object[] }>(configFile, ({ formerKeys = [] }) => ({
-    formerKeys: [...formerKeys, { key: file, upTo: Number.MAX_SAFE_INTEGER }],
+    formerKeys: [...formerKeys, { key: file, upTo }],
   }))
 }
 
@@ -67,7 +74,7 @@ export async function replaceKey(context: FaultContext, asking: Asking, name: st
   await field.restart(name, () => {
     // only now: another fault may have started it with the old key meanwhile, and must not wait long for that
     field.revoked.delete(name)
-    if (kind === 'bank') keepFormerKey(field.actor(name), `${path.basename(out)}.json`)
+    if (kind === 'bank') keepFormerKey(field.actor(name), `${path.basename(out)}.json`, field.robbed.has(name))
     for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
   })
 }

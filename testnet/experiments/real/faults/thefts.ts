@@ -1,19 +1,28 @@
 // A thief has the key of a bank or an auditor. Then operators and users follow docs/operators.md.
+
+import { sumOf } from '../../../../cli/auditor/audit.ts'
 import type { FrozenTransfer } from '../../../../cli/auditor/frozen-transfers.ts'
+import { openBankHome } from '../../../../cli/bank/home.ts'
+import type { AccountJson, BooksJson, PublicationJson, StatementRowJson } from '../../../../cli/bank/json.ts'
 import { readCertificateFile } from '../../../../cli/shared/actor-home.ts'
 import { atMost } from '../../../../cli/shared/timers.ts'
 import { following } from '../../../../node/deadline.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { Accomplice } from '../../../load/accomplice.ts'
 import { Baiter } from '../../../load/baiter.ts'
+import { refundedByThief, thiefsReference } from '../../../load/bank-thief.ts'
 import { type Imposture, impersonate } from '../../../load/impostor.ts'
 import { useStolenKey } from '../../../load/key-thief.ts'
+import { type Operator, statementAt } from '../../../load/market.ts'
+import { editConfig } from '../../../network/folders.ts'
+import { jsonLines } from '../../../network/logs.ts'
+import { groupBy } from '../../../shared/lists.ts'
 import { pause } from '../../../shared/waiting.ts'
 import { clientsOf } from '../channel-load.ts'
 import { bringBack } from '../healing.ts'
 import { revoke } from './certificates.ts'
 import { type Begin, type FaultContext, Skipped } from './fault.ts'
-import { decide, patienceMs, replaceKey } from './operators.ts'
+import { decide, insist, patienceMs, replaceKey } from './operators.ts'
 
 /** The accomplice tries to collect, and the auditor's operator cancels whatever the theft has frozen. */
 async function cancelFrozen({ market, recorder }: FaultContext, name: string, accomplice: Accomplice): Promise<void> {
@@ -24,6 +33,62 @@ async function cancelFrozen({ market, recorder }: FaultContext, name: string, ac
   const frozen = listed.filter(({ isBooked, vendor }) => isBooked || vendor === Accomplice.vendor)
   for (const { payment } of frozen) await auditor('POST', `/frozen/${payment}/cancel`, {})
   recorder.see({ type: 'accomplice', user: accomplice.user, paid: String(paid), frozen: frozen.length })
+}
+
+const totalOf = (rows: readonly StatementRowJson[]): bigint => sumOf(rows.map(({ amount }) => amount))
+
+/** Takes back what a thief has booked for a party, and refunds beyond all that it has bought. Safe to repeat. */
+async function undoTheft(bank: Operator, name: string, accounts: readonly AccountJson[]): Promise<void> {
+  const rows = (await Promise.all(accounts.map(({ key }) => statementAt(bank, key)))).flatMap(({ rows }) => rows)
+  const booked = rows.filter(({ reference }) => reference.startsWith(thiefsReference))
+  const refunded = totalOf(rows.filter(({ kind }) => ['issue', 'refund', 'recover'].includes(kind)))
+  // for anybody else it would be the bank's bug, which the operator must not hide
+  const gain = totalOf(booked) + (refunded > 0n && refundedByThief.includes(name) ? refunded : 0n)
+  if (gain === 0n) return
+  const [present] = (await bank<{ accounts: AccountJson[] }>('GET', `/accounts?name=${name}`)).accounts
+  const cash = { account: present!.key, reference: `${thiefsReference} undone for ${name} after ${booked.length}` }
+  await (gain > 0n
+    ? bank('POST', '/debits', { ...cash, amount: gain })
+    : bank('POST', '/deposits', { ...cash, amount: -gain }))
+}
+
+/** Finds the bank's own publications that were undecided when it lost its store, and has it recover again with them. */
+async function raiseUpTo({ field }: FaultContext, bank: Operator, member: string): Promise<void> {
+  const { folder, logFile, configFile } = field.actor(member)
+  const logged = new Set(jsonLines<{ digest?: string }>(logFile).map(({ digest }) => digest))
+  const isOwn = async (number: number): Promise<boolean> => {
+    const listed = await bank<PublicationJson[]>('GET', `/publications?before=${number + 1}`)
+    return listed.some(({ publication, digest }) => publication === number && logged.has(digest))
+  }
+  const { stolen } = await bank<BooksJson>('GET', '/books')
+  const before = openBankHome(folder).own.formerKeys.at(-1)!.upTo
+  let upTo = before
+  for (const number of stolen.publications.filter(number => number > before)) {
+    if (!(await isOwn(number))) break
+    upTo = number
+  }
+  if (upTo === before) return
+  editConfig<{ formerKeys: object[] }>(configFile, ({ formerKeys }) => ({
+    formerKeys: formerKeys.with(-1, { ...formerKeys.at(-1), upTo }),
+  }))
+  await field.restart(member)
+}
+
+const withoutSpending = { options: ['--recover', '--no-spending'] }
+
+/** The operator goes through all statements while nobody can spend, and then starts the bank as usual. */
+async function putBooksRight(context: FaultContext, member: string): Promise<void> {
+  const { field, market } = context
+  const bank = market.banks.get(member)!
+  await insist(async () => {
+    // another fault may have changed how it starts
+    field.launchAs(member, withoutSpending)
+    await bringBack(context, member)
+    await raiseUpTo(context, bank, member)
+    const { accounts } = await bank<{ accounts: AccountJson[] }>('GET', '/accounts')
+    await Promise.all([...groupBy(accounts, ({ name }) => name)].map(([name, own]) => undoTheft(bank, name, own)))
+  }, context)
+  await field.restart(member, () => field.launchAs(member, undefined))
 }
 
 /** Lies to honest users, to services and to the clients of channels. Cheats and probes would not ask again, so their tokens could not be counted. */
@@ -52,18 +117,20 @@ export const stealKey: Begin<'stealKey'> = async (context, fault) => {
   const [revoked, left] = [following(signal), following(signal)]
   const onRecord = (record: string): void => recorder.see({ type: 'stolen', record })
   const owner = field.actor(member)
-  const accomplice = hasAccomplice && owner.kind === 'auditor' ? await Accomplice.create(field.files) : undefined
+  const isBank = owner.kind === 'bank'
+  const isDefrauded = isBank && tricks.length > 0
+  const accomplice = hasAccomplice && !isBank ? await Accomplice.create(field.files) : undefined
   if (accomplice) field.lastSteps.push(() => cancelFrozen(context, member, accomplice))
   const openUser = () => purchases.addCheat('baiter', member)
-  const baiter = bait && owner.kind === 'auditor' ? new Baiter(context.market, openUser) : undefined
+  const baiter = bait && !isBank ? new Baiter(context.market, openUser) : undefined
   if (baiter) field.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
   const theft = { owner, users: purchases.honest, tricks, accomplice, baiter, random, onRecord }
   field.robbed.add(member)
   const noteBug = (error: unknown): void => recorder.see({ type: 'bug', node: 'thief', text: String(error) })
-  const using = useStolenKey(field.files, { ...theft, signal: revoked.signal }).catch(noteBug)
+  const using = useStolenKey(context.market, { ...theft, signal: revoked.signal }).catch(noteBug)
   const lying = lies.length > 0 ? lie(context, { owner, lies, random, signal: left.signal }).catch(noteBug) : undefined
   // an auditor may not notice a thief's transfers or answers by itself
-  const mustRecover = baiter !== undefined || lying !== undefined
+  const mustRecover = isDefrauded || baiter !== undefined || lying !== undefined
   const end = async (): Promise<void> => {
     await revoke(context, { action: 'revoke', member })
     decide(context, member, 'admission', async asking => {
@@ -71,11 +138,12 @@ export const stealKey: Begin<'stealKey'> = async (context, fault) => {
       field.giveUpStart(member)
       if (lingers === undefined) left.abort()
       await using
-      if (mustRecover) field.launchAs(member, { options: ['--recover'] })
+      if (mustRecover) field.launchAs(member, isDefrauded ? withoutSpending : { options: ['--recover'] })
       await replaceKey(context, asking, member)
       if (lingers !== undefined) await pause(lingers, signal)
       left.abort()
       await lying
+      if (isDefrauded) await putBooksRight(context, member)
       field.robbed.delete(member)
       await bringBack(context, member)
       if (mustRecover && field.pid(member) !== undefined) field.launchAs(member, undefined)

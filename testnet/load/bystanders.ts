@@ -1,0 +1,92 @@
+// Customers of a robbed bank, most of whose keys the thief has as well. They buy and sell nothing, so the theft alone moves their money.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import * as authority from '../../cli/authority/authority.ts'
+import { openWalletHome } from '../../cli/wallet/home.ts'
+import { Wallet } from '../../cli/wallet/wallet.ts'
+import { readIdentity } from '../../node/config.ts'
+import { toHex } from '../../proto/bytes.ts'
+import type { SigningKey } from '../../proto/keys.ts'
+import type { Seen } from '../experiments/history.ts'
+import { openAccounts } from '../network/accounts.ts'
+import { createOutsider, type Market, openUser, statementAt } from './market.ts'
+
+/** Their folders within the network's. */
+const folders = {
+  /** The key that `heir` had before. The thief does not have the present one. */
+  former: 'users/heir',
+  heir: 'users/heir-now',
+  /** The thief only knows its name. */
+  saver: 'users/saver',
+  revoked: 'users/revoked',
+  shop: 'shop',
+  /** This user and this vendor work for the thief. */
+  mule: 'users/mule',
+  fence: 'fence',
+} as const
+
+export type Bystander = keyof typeof folders
+
+/** What each has at each bank, in tokens. */
+export const savings = 20
+
+export const keyOf = ({ files }: Market, name: Bystander): SigningKey =>
+  readIdentity(path.join(files.dir, folders[name], 'key.json')).key
+
+/** Gives them certificates, accounts and money. Throws if a bank or the ledger is away. */
+export async function openBystanders(market: Market): Promise<void> {
+  const { files, banks, tokenValue } = market
+  const amount = BigInt(savings) * tokenValue
+  const asking = { dir: files.dir, limitMs: 30_000, progress: () => {} }
+  for (const name of ['heir', 'saver', 'revoked', 'mule']) await openUser(market, name, amount)
+  await authority.revoke(asking, 'revoked', 'key lost')
+  const out = path.join(files.dir, folders.heir)
+  await authority.issue(asking, 'heir', { role: 'user', out, days: 30 })
+  fs.copyFileSync(path.join(files.dir, folders.former, 'config.json'), path.join(out, 'config.json'))
+  await openAccounts(files, [{ kind: 'client', certificateFile: path.join(out, 'certificate.pem') }])
+  for (const name of ['shop', 'fence']) {
+    const { actor, home } = await createOutsider(files, name)
+    await openAccounts(files, [actor])
+    const deposit = { account: toHex(home.key.publicKey), amount, reference: `savings of ${name}` }
+    for (const bank of banks.values()) await bank('POST', '/deposits', deposit)
+  }
+}
+
+async function withWallet(
+  { files }: Market,
+  name: Bystander,
+  bank: string,
+  work: (wallet: Wallet) => Promise<unknown>,
+): Promise<void> {
+  const home = openWalletHome(path.join(files.dir, folders[name]))
+  const wallet = await Wallet.open({ home: { ...home, own: { ...home.own, bank } } })
+  await work(wallet).finally(() => wallet.close())
+}
+
+/** Reports what the theft has done to them. Throws if the bank is away, or will not let the heir spend its money. */
+export async function readBystanders(market: Market, bank: string, see: (seen: Seen) => void): Promise<void> {
+  const call = market.banks.get(bank)!
+  const accountOf = (name: Bystander): string => toHex(keyOf(market, name).publicKey)
+  await withWallet(market, 'saver', bank, async wallet => {
+    await wallet.adoptUnordered()
+    await wallet.recover()
+    await wallet.returnUnchecked()
+  })
+  // the thief's own two may have paid each other
+  for (const names of [['heir'], ['saver'], ['revoked'], ['shop'], ['mule', 'fence']] as const) {
+    let gain = -BigInt(names.length * savings) * market.tokenValue
+    for (const name of names) gain += BigInt((await statementAt(call, accountOf(name))).account.balance)
+    const { findings } = await call<{ findings: unknown[] }>('GET', `/reputation/${accountOf(names[0])}`)
+    see({
+      type: 'bystander',
+      party: names.join(' and '),
+      gain: String(gain),
+      isThiefs: names[0] === 'mule',
+      findings: findings.length,
+    })
+  }
+  await withWallet(market, 'heir', bank, async wallet => {
+    await wallet.withdraw(savings)
+    await wallet.returnTokens(savings, true)
+  })
+}
