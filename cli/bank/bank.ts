@@ -25,7 +25,6 @@ import type { GivenBack } from '../shared/payment.ts'
 import { commandReachMs, reachLedger } from '../shared/reach-ledger.ts'
 import type { OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
-import { atMost } from '../shared/timers.ts'
 import { type Account, partyRoles, type Redemption, type Starts } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import { bookCash } from './cash.ts'
@@ -40,6 +39,7 @@ import { openAccount } from './opening.ts'
 import type { SequenceKind } from './own-record-store.ts'
 import { type DecisionBooks, OwnRecords } from './own-records.ts'
 import { type IssuePolicy, openPolicy } from './policy.ts'
+import { Publishing } from './publishing.ts'
 import { beginStart, recoverIssued } from './recovery.ts'
 import { type GivenUp, type Redeemed, type Redeemer, Redemptions } from './redemption.ts'
 import type { Refusals } from './refusals.ts'
@@ -47,14 +47,7 @@ import { isFormerKey, type ReputationEvidence, Reputations } from './reputation.
 import type { Reputation } from './reputation-store.ts'
 import { type Returned, Returns } from './returns.ts'
 import { orderBytes } from './rules.ts'
-import {
-  type BooksReport,
-  listPublications,
-  type PublicationSummary,
-  reportBooks,
-  type StatementRow,
-  statementOf,
-} from './statements.ts'
+import { type BooksReport, type PublicationSummary, reportBooks, type StatementRow, statementOf } from './statements.ts'
 import type { Issued, PaidOrder } from './store.ts'
 import { type TokenKnown, tokenStates } from './token-state.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './transfers.ts'
@@ -120,6 +113,7 @@ export class Bank {
   readonly #context: Context
   readonly #records: OwnRecords
   readonly #issuing: Issuing
+  readonly #publishing: Publishing
   readonly #returns: Returns
   readonly #redemptions: Redemptions
   readonly #expiry: Expiry
@@ -128,7 +122,6 @@ export class Bank {
   readonly #value: bigint
   readonly #follower: MemberFollower
   readonly #startedAt = Date.now()
-  #publishUpTo: number
 
   private constructor(
     context: Context,
@@ -143,7 +136,6 @@ export class Bank {
     this.#follower = follower
     this.#context = context
     this.#value = context.home.members.named('bank', context.home.name).tokenValue
-    this.#publishUpTo = context.tokens.publishUpTo()
     const books: DecisionBooks = {
       decided: async (kind, number, kept, operations) => {
         if (kind === 'return') {
@@ -160,15 +152,13 @@ export class Bank {
       voided: async (kind, numbers, refusal, operations) => {
         if (kind === 'return') return this.#returns.forget(numbers, operations)
         const shares = numbers.flatMap(number => context.tokens.publication(number)!.shares)
-        // the next publications get these numbers, and nobody has asked to publish them
-        this.#publishUpTo = Math.min(this.#publishUpTo, numbers[0]! - 1)
-        const lowered = context.tokens.putPublishUpTo(this.#publishUpTo)
-        await this.#issuing.refund(numbers, refusal, [...operations, lowered])
+        await this.#issuing.refund(numbers, refusal, [...operations, this.#publishing.release(numbers[0]!)])
         this.#refunded(shares.map(({ holder }) => holder))
       },
     }
     this.#records = new OwnRecords(context, client, books, sequences)
     this.#issuing = new Issuing(context, this.#records, policy ?? openPolicy, this.#value)
+    this.#publishing = new Publishing(context, this.#records)
     this.#returns = new Returns(context, this.#records)
     this.#redemptions = new Redemptions(context)
     this.#expiry = new Expiry(context)
@@ -195,27 +185,27 @@ export class Bank {
       follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences()
       bank = new Bank(context, { client, book, follower }, sequences, options)
-      await context.write([context.accounts.putStart(bank.#startedAt, recover)])
-      await beginStart(context, recover)
-      const heads = await bank.#records.resume(recover)
-      if (recover) await recoverIssued(context, client, bank.#returns, heads)
-      // an old copy may lack the answer to a publication, and that it was ever submitted
-      bank.#publishUpTo = Math.max(bank.#publishUpTo, heads.publication.number)
-      void bank.#records.submitOpen('publication', bank.#publishUpTo)
-      void bank.#records.submitOpen('return')
-      const next = context.tokens.tokenUse(bank.#publishUpTo + 1)
-      // the ledger refuses what a dead certificate has left unpublished, and would refuse the next orders along with it
-      if (next && !home.members.isValid(next.bank, Date.now()))
-        await atMost(commandReachMs, Promise.allSettled([bank.#publish(bank.#publishUpTo + 1)]))
-      await bank.#issuing.resume()
-      await bank.#channels.resume(recover)
-      if (recover) await context.write([context.tokens.putRecovering(false)])
-      await bank.expireDue(Date.now())
-      await bank.#expiry.alarm.set()
+      await bank.#start(options)
       return bank
     } catch (error) {
       return abandon(error, ...(bank ? [bank] : [follower, client, context]))
     }
+  }
+
+  async #start({ recover = false }: BankOptions): Promise<void> {
+    const context = this.#context
+    await context.write([context.accounts.putStart(this.#startedAt, recover)])
+    await beginStart(context, recover)
+    const heads = await this.#records.resume(recover)
+    if (recover) await recoverIssued(context, this.client, this.#returns, heads)
+    this.#publishing.resume(heads.publication.number)
+    void this.#records.submitOpen('return')
+    await this.#publishing.voidDead()
+    await this.#issuing.resume()
+    await this.#channels.resume(recover)
+    if (recover) await context.write([context.tokens.putRecovering(false)])
+    await this.expireDue(Date.now())
+    await this.#expiry.alarm.set()
   }
 
   /** Rejects if the bank cannot continue because a write failed. */
@@ -324,7 +314,7 @@ export class Bank {
   ): Promise<HandedOut & { readonly order: string }> {
     const { publication, order } = await this.issue(request)
     // the order says best what became of it, also if only another caller was told of the ledger's refusal
-    await this.#publish(publication).finally(() => this.#issuing.checkRefused(request.holder, order))
+    await this.#publishing.publish(publication).finally(() => this.#issuing.checkRefused(request.holder, order))
     return { order, ...(await inTurn(async () => this.handOut(publication, { holder: request.holder, order }))) }
   }
 
@@ -341,19 +331,8 @@ export class Bank {
   }
 
   /** Submits every unsubmitted publication. Resolves with the numbers of the open ones once all of them are final. */
-  async publish(): Promise<number[]> {
-    const numbers = this.#records.sequence('publication').open.map(({ number }) => number)
-    await this.#publish(numbers.at(-1) ?? 0)
-    // a refusal that was being written at the start may have voided some
-    return numbers.filter(number => number <= this.#records.sequence('publication').decided.number)
-  }
-
-  async #publish(upTo: number): Promise<void> {
-    if (upTo > this.#publishUpTo) {
-      this.#publishUpTo = upTo
-      await this.#context.write([this.#context.tokens.putPublishUpTo(upTo)])
-    }
-    await this.#records.submitOpen('publication', upTo)
+  publish(): Promise<number[]> {
+    return this.#publishing.publishAll()
   }
 
   /**
@@ -474,21 +453,17 @@ export class Bank {
   }
 
   publications(before = Number.MAX_SAFE_INTEGER): Promise<PublicationSummary[]> {
-    const { decided } = this.#records.sequence('publication')
-    return listPublications(this.#context, { final: decided.number, submitted: this.#publishUpTo }, before)
+    return this.#publishing.list(before)
   }
 
   status(): Record<string, unknown> {
-    const { decided, open } = this.#records.sequence('publication')
     return {
       name: this.home.name,
       pid: process.pid,
       state: this.#context.allowsSpending ? 'running' : 'no-spending',
       tokenValue: this.#value,
       entries: this.#context.accounts.lastEntry(),
-      publications: decided.number,
-      unpublished: open.filter(({ number }) => number > this.#publishUpTo).length,
-      undecided: open.filter(({ number }) => number <= this.#publishUpTo).length,
+      ...this.#publishing.counts(),
       returns: this.#records.sequence('return').decided.number,
       peers: this.client.connections(),
     }

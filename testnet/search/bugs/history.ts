@@ -135,11 +135,7 @@ export const formerBugs: readonly PlantedBug[] = [
   bugInLoss(
     'lost-publications-not-recovered',
     'a recovered bank redeems no tokens that only its lost store had issued',
-    change(
-      'cli/bank/bank.ts',
-      'if (recover) await recoverIssued(context, client, bank.#returns, heads)',
-      'if (recover && !BUG) await recoverIssued(context, client, bank.#returns, heads)',
-    ),
+    change('cli/bank/bank.ts', 'if (recover) await recoverIssued(', 'if (recover && !BUG) await recoverIssued('),
   ),
   bugInLoss(
     'presentation-dated-anew',

@@ -1,0 +1,71 @@
+// Decides when stored publications go to the ledger. An operator may issue tokens now and publish them later, so
+// the bank keeps the number up to which somebody has asked for that.
+import type { WriteOp } from '../../node/storage/database.ts'
+import { commandReachMs } from '../shared/reach-ledger.ts'
+import { atMost } from '../shared/timers.ts'
+import type { Context } from './context.ts'
+import type { OwnRecords } from './own-records.ts'
+import { listPublications, type PublicationSummary } from './statements.ts'
+
+export class Publishing {
+  readonly #context: Context
+  readonly #records: OwnRecords
+  #upTo: number
+
+  constructor(context: Context, records: OwnRecords) {
+    this.#context = context
+    this.#records = records
+    this.#upTo = context.tokens.publishUpTo()
+  }
+
+  /** Submits again what was under way before the start. `onLedger` is the number of the ledger's last publication. */
+  resume(onLedger: number): void {
+    // an old copy may lack the answer to a publication, and that it was ever submitted
+    this.#upTo = Math.max(this.#upTo, onLedger)
+    void this.#records.submitOpen('publication', this.#upTo)
+  }
+
+  /** Has the ledger refuse what a dead certificate has left unpublished, or it would refuse the next orders along with it. */
+  async voidDead(): Promise<void> {
+    const { tokens, home } = this.#context
+    const next = tokens.tokenUse(this.#upTo + 1)
+    if (next && !home.members.isValid(next.bank, Date.now()))
+      await atMost(commandReachMs, Promise.allSettled([this.publish(this.#upTo + 1)]))
+  }
+
+  /** Submits the publications up to a number. Resolves once they are final. Throws the ledger's refusal. */
+  async publish(upTo: number): Promise<void> {
+    if (upTo > this.#upTo) {
+      this.#upTo = upTo
+      await this.#context.write([this.#context.tokens.putPublishUpTo(upTo)])
+    }
+    await this.#records.submitOpen('publication', upTo)
+  }
+
+  /** Does the same for all open publications, and returns their numbers. */
+  async publishAll(): Promise<number[]> {
+    const numbers = this.#records.sequence('publication').open.map(({ number }) => number)
+    await this.publish(numbers.at(-1) ?? 0)
+    // a refusal that was being written at the start may have voided some
+    return numbers.filter(number => number <= this.#records.sequence('publication').decided.number)
+  }
+
+  /** Frees the numbers from `first` on: nobody has asked to publish what gets them next. The caller writes the result. */
+  release(first: number): WriteOp {
+    this.#upTo = Math.min(this.#upTo, first - 1)
+    return this.#context.tokens.putPublishUpTo(this.#upTo)
+  }
+
+  /** Returns a page of the publications below a number. */
+  list(before: number): Promise<PublicationSummary[]> {
+    const { decided } = this.#records.sequence('publication')
+    return listPublications(this.#context, { final: decided.number, submitted: this.#upTo }, before)
+  }
+
+  /** Counts the publications that are final, not submitted, and in between. */
+  counts(): { publications: number; unpublished: number; undecided: number } {
+    const { decided, open } = this.#records.sequence('publication')
+    const unpublished = open.filter(({ number }) => number > this.#upTo).length
+    return { publications: decided.number, unpublished, undecided: open.length - unpublished }
+  }
+}
