@@ -142,13 +142,14 @@ function doubtedText(rows: BooksJson['doubtedChannels']): string {
 
 function booksText(books: BooksJson): string {
   // a bank of an earlier version may still be running
-  const { entries, accounts, own, stolen, doubtedChannels = [], check, outstandingTokens } = books
+  const { entries, accounts, own, openOrders, stolen, doubtedChannels = [], check, outstandingTokens } = books
   const first = stolen?.publications[0]
   const head = pairs([
     ['entries', entries],
     ['accounts', `${accounts.count}, holding ${accounts.total}`],
     ['cash', own.cash],
     ['owed for tokens', own.tokens],
+    ...(openOrders.count > 0 ? [['of that, not issued yet', openOrders.amount] as const] : []),
     ['expired', own.expired],
     ['in escrow', own.escrow],
     ...(first

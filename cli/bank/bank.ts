@@ -66,11 +66,11 @@ export interface BankOptions {
   readonly policy?: IssuePolicy
   /** Continue from the ledger although the store is an old copy. */
   readonly recover?: boolean
-  /** False turns away new orders and channels, while the operator books what an old copy lacks. */
+  /** False fills no orders and opens no channels, while the operator books what an old copy lacks. */
   readonly spending?: boolean
   /**
-   * It runs for one command. It then throws `unreachable` rather than wait for the validators for ever, and charges no
-   * doubted channel, since the operator may be in the middle of undoing a theft.
+   * It runs for one command. It then throws `unreachable` rather than wait for the validators for ever. Its start charges
+   * no doubted channel and fills no open order, since the operator may be in the middle of undoing a theft.
    */
   readonly isForCommand?: boolean
   readonly log?: PartyLog
@@ -192,7 +192,7 @@ export class Bank {
     }
   }
 
-  async #start({ recover = false }: BankOptions): Promise<void> {
+  async #start({ recover = false, isForCommand }: BankOptions): Promise<void> {
     const context = this.#context
     await context.write([context.accounts.putStart(this.#startedAt, recover)])
     await beginStart(context, recover)
@@ -201,7 +201,7 @@ export class Bank {
     this.#publishing.resume(heads.publication.number)
     void this.#records.submitOpen('return')
     await this.#publishing.voidDead()
-    await this.#issuing.resume()
+    if (!isForCommand) await this.#issuing.resume()
     await this.#channels.resume(recover)
     if (recover) await context.write([context.tokens.putRecovering(false)])
     await this.expireDue(Date.now())
@@ -330,8 +330,9 @@ export class Bank {
     return orders.filter(order => order.refusal === undefined && isAlive(order))
   }
 
-  /** Submits every unsubmitted publication. Resolves with the numbers of the open ones once all of them are final. */
-  publish(): Promise<number[]> {
+  /** Fills open orders and submits all open publications. Resolves with their numbers once they are final. */
+  async publish(): Promise<number[]> {
+    await this.#issuing.resume()
     return this.#publishing.publishAll()
   }
 

@@ -142,6 +142,7 @@ it('bank books names what does not hold, and exits with 1', async () => {
     entries: 1,
     accounts: {},
     own: {},
+    openOrders: { count: 1, amount: '4' },
     stolen,
     doubtedChannels,
     check,
@@ -152,7 +153,7 @@ it('bank books names what does not hold, and exits with 1', async () => {
   expect(await runHere('bank', 'books', '--no-json')).toMatchObject({
     exitCode: 1,
     output: expect.stringMatching(
-      /^issued by thieves +40, from publication 6 on.*^check +one fault; another$.*^alice +barred +shop +2 +0 +12$/ms,
+      /not issued yet +4$.*^issued by thieves +40, from publication 6 on.*^check +one fault; another$.*^alice +barred +shop +2 +0 +12$/ms,
     ),
   })
 })

@@ -79,9 +79,15 @@ export class Context {
     return verifyAnswer(decodeRecordAnswer(bytes), this.home.network, this.#keys, this.#check)
   }
 
-  /** Checks that a customer may put this much into tokens or a channel. Throws `stopped`, and like `checkUnpledged`. */
+  /** Checks that a customer may put this much into tokens or a channel. Throws like `checkSpending` and `checkUnpledged`. */
   checkSpendable(account: AccountId, amount: bigint): Promise<void> {
-    if (this.allowsSpending) return this.checkUnpledged(account, amount, file => isOwed(this, file))
+    this.checkSpending()
+    return this.checkUnpledged(account, amount, file => isOwed(this, file))
+  }
+
+  /** Throws `stopped` if the bank runs with `--no-spending`. */
+  checkSpending(): void {
+    if (this.allowsSpending) return
     throw new MupibError('stopped', 'the bank issues no tokens and opens no channels while its books are put right', {
       hint: 'the bank runs with --no-spending: finish this one afterwards, and begin no other',
     })

@@ -45,15 +45,19 @@ export class Issuing {
     this.#value = value
   }
 
-  /** Publishes orders that an interruption left without a publication. */
+  /**
+   * Fills the orders that an interruption left without a publication. Under `--no-spending` they wait: a lost store may
+   * have filled them in a publication that the operator has yet to name as the bank's own (`formerKeys`).
+   */
   async resume(): Promise<void> {
+    if (!this.#context.allowsSpending) return
     await Promise.all((await this.#context.tokens.openOrders()).map(order => this.#make(order)))
   }
 
   /**
    * Debits the holder's account and issues the tokens. Resolves with the number of their publication once both are
    * stored. Repeating the order changes nothing. Throws `bad_input`, `too_large`, `no_account`, `insufficient_funds`,
-   * `conflict`, `rate_limited`, and the policy's refusal.
+   * `conflict`, `rate_limited`, `stopped`, and the policy's refusal.
    */
   async issue(order: TokenOrder): Promise<number> {
     checkOrder(order)
@@ -100,6 +104,7 @@ export class Issuing {
 
   /** Orders that arrive while a publication is being made share the next one. */
   #make(order: PaidOrder): Promise<void> {
+    this.#context.checkSpending()
     return this.#making.run(`${toHex(order.holder)}/${order.order}`, () => {
       const made = new Promise<void>((resolve, reject) => {
         this.#orders = [...this.#orders, { ...order, resolve, reject }]

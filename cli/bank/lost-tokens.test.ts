@@ -20,7 +20,7 @@ import { actorPrefixes, actorRange } from '../shared/store-keys.ts'
 import { admit, decideBlock, identify, openAccount, revoke } from '../testing/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../testing/homes.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
-import { Bank, type HandedOut } from './bank.ts'
+import { Bank, type BankOptions, type HandedOut } from './bank.ts'
 import { openBankHome } from './home.ts'
 import { OwnRecords } from './own-records.ts'
 import { sealOrders } from './sealed-orders.ts'
@@ -46,9 +46,9 @@ afterEach(async () => {
   await net.close()
 })
 
-async function restart(database: Database, recover = true): Promise<void> {
+async function restart(database: Database, recover = true, options: Partial<BankOptions> = {}): Promise<void> {
   await bank.close()
-  bank = await Bank.open({ home: openBankHome(folder), database: kept(database), recover })
+  bank = await Bank.open({ home: openBankHome(folder), database: kept(database), recover, ...options })
 }
 
 const open = (name: string, money: number) => openAccount(bank, net, 'user', name, money)
@@ -195,6 +195,18 @@ it('but not for what a channel gave back, which may have bought tokens since', a
   expect([balance(alice), balance(shop), await faults()]).toEqual([0n, 6n, []])
 })
 
+/** Returns a function that gives the bank its next key, with these settings. */
+async function admitNextKey(): Promise<(config: Record<string, unknown>) => void> {
+  const seed = seedOfName('next key')
+  const { certificate } = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
+  admit(net, certificate, 1n)
+  return config => {
+    writeHome(net, 'bank', { key: 'next.json', ...config })
+    writeKeyFile(path.join(folder, 'next.json'), seed)
+    fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
+  }
+}
+
 it('also if the bank has another key by then', async () => {
   await open('alice', 40)
   await openAccount(bank, net, 'vendor', 'shop')
@@ -206,14 +218,7 @@ it('also if the bank has another key by then', async () => {
   await bank.takeBack(returnWith(net.ledger.network, madeUp, (await buy(madeUp, 20)).tokens.slice(0, 5)))
   const owed = expect.stringContaining('is owed 5')
   const stolenKey = bank.home.fingerprint
-  const seed = seedOfName('next key')
-  const { certificate } = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
-  admit(net, certificate, 1n)
-  const rekey = (config: Record<string, unknown>): void => {
-    writeHome(net, 'bank', { key: 'next.json', ...config })
-    writeKeyFile(path.join(folder, 'next.json'), seed)
-    fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
-  }
+  const rekey = await admitNextKey()
   rekey({})
   await restart(copy)
   expect([balance(shop), await faults()]).toEqual([6n, [unpaid(1), unpaid(2), owed]])
@@ -315,6 +320,31 @@ it('and gets the tokens of an order that was paid and never published', async ()
   await restart(store)
   const { tokens } = await bank.issueFinal({ holder: alice.publicKey, count: 10, order })
   expect([tokens.length, balance(alice), await faults()]).toEqual([10, 0n, []])
+})
+
+it('and so does an operator who runs only commands', async () => {
+  await open('alice', 10)
+  await leaveOpen(10, 'ab'.repeat(16))
+  await restart(store, false, { isForCommand: true })
+  expect(await bank.publish()).toEqual([1])
+})
+
+it('and only once for an order that is open in the copy, if the operator has to raise upTo', async () => {
+  await open('alice', 10)
+  const order = 'ab'.repeat(16)
+  await leaveOpen(4, order)
+  const copy = store.snapshot()
+  const take = () => bank.issueFinal({ holder: alice.publicKey, count: 4, order })
+  const { tokens } = await take()
+  const rekey = await admitNextKey()
+  rekey({ formerKeys: [{ key: 'key.json', upTo: 0 }] })
+  await restart(copy, true, { spending: false })
+  await expect(take()).rejects.toMatchObject({ code: 'stopped' })
+  expect(await bank.publish()).toEqual([])
+  await restart(copy, false, { isForCommand: true })
+  rekey({ formerKeys: [{ key: 'key.json', upTo: 1 }] })
+  await restart(copy, true, { spending: false })
+  expect([(await take()).tokens, balance(alice), await faults()]).toEqual([tokens, 6n, []])
 })
 
 it('and finds them under the name of the order that had brought them', async () => {
