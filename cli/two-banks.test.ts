@@ -116,6 +116,30 @@ describe('a wallet that names another bank (U8)', () => {
     expect(wallet.balance()).toMatchObject({ open: 1, tokens: 4 })
   })
 
+  it('reports tokens that somebody has ordered at the former one, and that it is away, until it has ended', async () => {
+    await world.scriptedAuditor()
+    let wallet = await world.wallet('alice')
+    await wallet.withdraw(2)
+    await wallet.returnTokens()
+    wallet = await moved(wallet, 'bank-2')
+    // these have the same numbers
+    for (const count of [4, 4]) await wallet.withdraw(count)
+    await wallet.close()
+    const recover = async () => {
+      const { exitCode, output } = await run('user', 'recover', '--dir', wallet.home.dir)
+      const { formerBanks, balance } = JSON.parse(output)
+      expect(balance).toMatchObject({ tokens: 8, open: 0 })
+      return [exitCode, ...formerBanks]
+    }
+    expect(await recover()).toEqual([0])
+    await world.bank.issueFinal({ holder: wallet.home.key.publicKey, count: 3 })
+    expect(await recover()).toEqual([1, { bank: 'bank', tokens: 3 }])
+    world.address('bank', 'http://127.0.0.1:1')
+    expect(await recover()).toMatchObject([0, { bank: 'bank', problem: { code: 'unreachable' } }])
+    await ended('bank', second)
+    expect(await recover()).toEqual([0])
+  })
+
   it('sends few returns at a time to a former one that calls one more token used in each', async () => {
     await world.scriptedAuditor()
     const wallet = await world.wallet('alice')

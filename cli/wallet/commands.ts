@@ -8,6 +8,7 @@ import { type Output, pairs, printableLine, short, table } from '../shared/outpu
 import { newFile } from '../shared/output-paths.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import type { Entry } from './entries.ts'
+import type { LeftAtBank } from './orders.ts'
 import type { Purchase } from './payments.ts'
 import type { Outcome, Wallet, WalletSettings } from './wallet.ts'
 
@@ -253,22 +254,23 @@ function addRecover(user: Command): void {
       withWallet(output, options, async wallet => {
         if (options.unordered) await wallet.adoptUnordered()
         const { outcomes, problem, unordered } = await wallet.recover(true)
+        const left = await wallet.leftAtFormerBanks()
         const rows = await Promise.all(outcomes.map(outcomeJson))
         const result = {
           entries: rows,
           unordered,
+          formerBanks: left.map(at => ('problem' in at ? { ...at, problem: at.problem.toJSON() } : at)),
           balance: wallet.balance(),
           ...(problem ? { problem: problem.toJSON() } : {}),
         }
         const trouble = problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''
-        output.result(
-          result,
-          () => outcomeTable(rows, 'nothing is open') + trouble + unorderedText(unordered) + moneyAtFormerBank(wallet),
-        )
+        const notes = [trouble, unorderedText(unordered), ...left.map(leftText), moneyAtFormerBank(wallet)]
+        output.result(result, () => outcomeTable(rows, 'nothing is open') + notes.join(''))
         const { isShortReturn } = await entriesModule()
         const hasFailed = ({ entry, problem }: Outcome) =>
           entry.kind === 'payment' ? holdsMoney(entry) : problem || (entry.kind === 'return' && isShortReturn(entry))
-        if (problem || unordered > 0 || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
+        const lacksTokens = unordered > 0 || left.some(at => 'tokens' in at)
+        if (problem || lacksTokens || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
       }),
     )
 }
@@ -277,6 +279,11 @@ const unorderedText = (count: number): string =>
   count === 0
     ? ''
     : `\ntokens that your account has paid for and this wallet has not ordered: ${count}. Unless another program of yours spends them, fetch them before they expire: mupib user recover --unordered`
+
+const leftText = (left: LeftAtBank): string =>
+  'tokens' in left
+    ? `\ntokens that your account at ${left.bank} has paid for and this wallet lacks: ${left.tokens}. Name that bank in config.json, and repeat this before they expire`
+    : `\n${left.bank} has not told whether tokens are left there: ${left.problem.message}`
 
 function addReading(user: Command): void {
   chosen(user.command('balance').description('what the wallet holds, and the account at the bank'))

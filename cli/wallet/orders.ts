@@ -2,9 +2,11 @@
 
 import { Turn } from '../../node/turn.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
+import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { FieldReader } from '../shared/config.ts'
 import { toMupibError } from '../shared/errors.ts'
+import { type CallLimits, silentMs } from '../shared/http.ts'
 import type { MemberNews } from '../shared/member-news.ts'
 import type { WalletBook } from './book.ts'
 import type { Counterparties } from './counterparties.ts'
@@ -28,6 +30,17 @@ interface ListedOrder {
   /** The bank has lost its store and filled the order twice, so it lists these tokens under a name of its own. */
   readonly isRecovered: boolean
 }
+
+/** An order that is not open in the wallet, although it lacks tokens of it. */
+interface MissingOrder extends ListedOrder {
+  /** Number of its tokens that the wallet has received. */
+  readonly arrived: number
+  /** The wallet has finished an order of this name. */
+  readonly wasFilled: boolean
+}
+
+/** What a former bank says that it has issued and the wallet lacks, or why it has not answered. */
+export type LeftAtBank = { readonly bank: string } & ({ readonly tokens: number } | { readonly problem: MupibError })
 
 /** Reads the bank's list of orders. Throws `malformed`. */
 function readOrders(reply: unknown): ListedOrder[] {
@@ -116,38 +129,70 @@ export class Orders {
 
   async #find(): Promise<number> {
     const book = this.#book
-    const { members, own, seed } = this.#home
+    const { own, seed } = this.#home
     const { bank } = own
-    const orders = readOrders(await this.#parties.bank(bank, 'GET', '/withdrawals'))
-    const known = new Map<string, (number | undefined)[]>()
-    for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
-      if (entry.kind === 'withdrawal') known.set(entry.order, [...(known.get(entry.order) ?? []), entry.publication])
-    // a restored wallet may have tokens under a certificate of which it has not heard yet
-    const issuers = [...new Set((await book.store.groups()).map(({ group }) => group.bank))].filter(
-      issuer => (members.bankOf(issuer)?.name ?? bank) === bank,
-    )
     const reopen = (order: string, count: number, time: number): Promise<void> =>
       book.note({ kind: 'withdrawal', number: book.nextNumber(), time, bank, order, count, publication: undefined })
     let unordered = 0
-    for (const { order, count, publication, isRecovered } of orders) {
-      // a backup has tokens without the orders that brought them
-      const arrived = Math.max(0, ...issuers.map(issuer => arrivedOf(book.store.group(issuer, publication))))
-      const filled = known.get(order)
-      if (arrived >= count || filled?.includes(undefined)) continue
+    for await (const { order, count, isRecovered, arrived, wasFilled } of this.#missingAt(bank)) {
       const namedAt = orderedAt(order, seed) ?? 0
       // a thief has passed on only a part
-      if (arrived > 0 && (namedAt > 0 || book.restoration)) await reopen(order, count, Date.now())
-      else if (arrived > 0) unordered += count - arrived
-      if (arrived > 0 || filled?.some(by => by === publication || publication === 0)) continue
+      if (arrived > 0) {
+        if (namedAt > 0 || book.restoration) await reopen(order, count, Date.now())
+        else unordered += count - arrived
+        continue
+      }
       // whoever saw an order that the bank has refused or forgotten can send it again, so that one says nothing about the store
-      const isReplayed = namedAt > 0 && (filled !== undefined || book.store.wasRefused(order))
+      const isReplayed = namedAt > 0 && (wasFilled || book.store.wasRefused(order))
       // the name of a recovered order no longer tells when it was made
       const isNewer = isRecovered || namedAt > (book.restoration?.restoredAt ?? 0)
-      if (isNewer && !isReplayed && !filled) await book.doubt(Date.now())
+      if (isNewer && !isReplayed && !wasFilled) await book.doubt(Date.now())
       const time = isReplayed ? namedAt : book.restoration?.restoredAt
       if (time === undefined) unordered += count
       else await reopen(order, count, time)
     }
     return unordered
+  }
+
+  /** Asks the other banks that have issued tokens to this wallet for any that it lacks. Their word changes nothing here (U8). */
+  async leftAtFormerBanks(): Promise<LeftAtBank[]> {
+    const { members, own } = this.#home
+    const names = new Set((await this.#issuers()).flatMap(issuer => members.bankOf(issuer)?.name ?? []))
+    const former = [...names].filter(bank => bank !== own.bank && !members.hasEnded('bank', bank))
+    const leftAt = async (bank: string): Promise<LeftAtBank[]> => {
+      try {
+        let tokens = 0
+        for await (const { count, arrived } of this.#missingAt(bank, { limitMs: silentMs })) tokens += count - arrived
+        return tokens > 0 ? [{ bank, tokens }] : []
+      } catch (error) {
+        return [{ bank, problem: toMupibError(error) }]
+      }
+    }
+    return (await Promise.all(former.map(leftAt))).flat()
+  }
+
+  /** Compares a bank's list of orders with the store. Throws what asking throws, and `malformed`. */
+  async *#missingAt(bank: string, patience?: CallLimits): AsyncGenerator<MissingOrder> {
+    const { store } = this.#book
+    const orders = readOrders(await this.#parties.bank(bank, 'GET', '/withdrawals', undefined, patience))
+    const known = new Map<string, (number | undefined)[]>()
+    for await (const entry of store.newest(Number.POSITIVE_INFINITY))
+      if (entry.kind === 'withdrawal') known.set(entry.order, [...(known.get(entry.order) ?? []), entry.publication])
+    // a restored wallet may have tokens under a certificate of which it has not heard yet
+    const issuers = (await this.#issuers()).filter(issuer => (this.#home.members.bankOf(issuer)?.name ?? bank) === bank)
+    for (const listed of orders) {
+      const { order, count, publication } = listed
+      // a backup has tokens without the orders that brought them
+      const arrived = Math.max(0, ...issuers.map(issuer => arrivedOf(store.group(issuer, publication))))
+      const filled = known.get(order)
+      if (arrived >= count || filled?.includes(undefined)) continue
+      if (arrived === 0 && filled?.some(by => by === publication || publication === 0)) continue
+      yield { ...listed, arrived, wasFilled: filled !== undefined }
+    }
+  }
+
+  /** Returns the certificates under which the wallet has received tokens. */
+  async #issuers(): Promise<Digest[]> {
+    return [...new Set((await this.#book.store.groups()).map(({ group }) => group.bank))]
   }
 }

@@ -16,7 +16,7 @@ import { passingCodes } from '../shared/parts.ts'
 import { WalletBook } from './book.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
-import { Orders } from './orders.ts'
+import { type LeftAtBank, Orders } from './orders.ts'
 import { Payments, type Purchase } from './payments.ts'
 import { Repeats } from './repeats.ts'
 import { checkRestored, refuseOldCopy } from './restored.ts'
@@ -213,6 +213,11 @@ export class Wallet {
   async adoptUnordered(): Promise<void> {
     await this.#context.news.catchUp()
     if ((await this.#orders.find()) > 0) await this.book.doubt(Date.now())
+  }
+
+  /** Returns the former banks that list tokens which this wallet lacks, or do not answer. */
+  leftAtFormerBanks(): Promise<LeftAtBank[]> {
+    return this.#orders.leftAtFormerBanks()
   }
 
   /** Gives back tokens that are too old to pay. Those that have only just arrived or become free may be about to expire. */
