@@ -53,6 +53,8 @@ export interface Audit {
   readonly checks: readonly Check[]
   /** Settled payments that no block has decided yet; their tokens are not redeemed. Worth in minor units. */
   readonly undecided: { readonly count: number; readonly amount: string }
+  /** Banks that were removed. Nobody can ask them for their books any more. */
+  readonly endedBanks: readonly string[]
 }
 
 /** Adds amounts that are given as text. */
@@ -83,6 +85,8 @@ export interface AuditPage extends Partial<AuditRows> {
   readonly checks: readonly Check[]
   /** Of a page of blocks: their number, and the number and worth of the settled payments in them. */
   readonly decided?: { readonly blocks: number; readonly payments: number; readonly worth: string }
+  /** Of the last page. */
+  readonly endedBanks?: Audit['endedBanks']
   readonly next?: AuditPosition
 }
 
@@ -102,17 +106,19 @@ export async function wholeAudit(
   take: (rows: AuditRows) => void,
 ): Promise<Audit> {
   const checks: Check[] = []
+  const endedBanks: string[] = []
   let [count, amount] = [0, 0n]
   for (let at: AuditPosition | undefined = { of: 'blocks' }; at; ) {
     const page: AuditPage = await pageAt(at)
     const { settlements = [], strays = [], redemptions = [], decided } = page
     take({ settlements, strays, redemptions })
     checks.push(...page.checks)
+    endedBanks.push(...(page.endedBanks ?? []))
     count += settlements.length - (decided?.payments ?? 0)
     amount += sumOf(settlements.map(({ worth }) => worth)) - BigInt(decided?.worth ?? 0)
     at = page.next
   }
-  return { checks: joinChecks(checks), undecided: { count, amount: String(amount) } }
+  return { checks: joinChecks(checks), undecided: { count, amount: String(amount) }, endedBanks }
 }
 
 /** Makes one check of all that have the same name, each of which covers some of the rows. */
@@ -284,5 +290,6 @@ async function auditDues(auditor: Auditor): Promise<AuditPage> {
     all.due += whole
     all.paid += paid
   }
-  return { checks: [checkOf('each vendor is paid the whole units of its due', all.due, all.paid, faults)] }
+  const endedBanks = auditor.home.members.all('bank').flatMap(({ name, hasEnded }) => (hasEnded ? [name] : []))
+  return { checks: [checkOf('each vendor is paid the whole units of its due', all.due, all.paid, faults)], endedBanks }
 }

@@ -39,7 +39,7 @@ function booksText(books: Json): string {
   return `${head}\n\n${vendors}`
 }
 
-function reconciledText({ checks, unchecked, inFlight }: Reconciled): string {
+function reconciledText({ checks, unchecked, endedBanks, inFlight }: Reconciled): string {
   const left = unchecked.map(({ check, reason }) => ({ check, result: 'NOT CHECKED', expected: '', found: reason }))
   const made = checks.map(check => ({ ...check, result: check.holds ? 'holds' : 'DOES NOT HOLD' }))
   const rows = table(
@@ -54,7 +54,8 @@ function reconciledText({ checks, unchecked, inFlight }: Reconciled): string {
   const faults = checks.flatMap(check => check.faults.map(fault => `${check.check}: ${fault}`))
   const { undecided, transfers, redemptions, sales, tills } = inFlight
   const flight = `in flight: ${undecided.count} undecided payments of ${undecided.amount}, ${transfers.count} transfers of ${transfers.amount}, ${redemptions.count} redemptions of ${redemptions.amount}, ${sales} sales at the ${tills.length} tills that are here`
-  return [rows, ...faults, flight].join('\n')
+  const ended = endedBanks.map(bank => `not compared: ${bank}, which was removed`)
+  return [rows, ...faults, ...ended, flight].join('\n')
 }
 
 /** Adds `auditor books`. */

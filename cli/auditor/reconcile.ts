@@ -36,6 +36,8 @@ export interface Reconciled {
   }
   /** What could not be checked, and why. */
   readonly unchecked: OthersBooks['unchecked']
+  /** Banks in the auditor's books that were removed, and are left out. */
+  readonly endedBanks: readonly string[]
   /** True if every check was made and holds. */
   readonly holds: boolean
 }
@@ -148,8 +150,11 @@ async function keepAudit(auditNow: Auditing, partitions: Partitions): Promise<Ke
       if (bank !== undefined) extent.banks.add(bank)
     }
   })
+  const endedBanks = audit.endedBanks.filter(bank => extent.banks.has(bank))
+  for (const bank of endedBanks) extent.banks.delete(bank)
   return {
     ...audit,
+    endedBanks,
     extent,
     in: at => ({ settlements: settlements.in(at), strays: strays.in(at), redemptions: redemptions.in(at) }),
   }
@@ -217,6 +222,7 @@ function compareAll(partitions: Partitions, audit: KeptAudit, others: OthersBook
       tills: [...vendors.keys()],
     },
     unchecked,
+    endedBanks: audit.endedBanks,
     holds: unchecked.length === 0 && checks.every(({ holds }) => holds),
   }
 }
