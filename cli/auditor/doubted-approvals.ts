@@ -56,11 +56,16 @@ export class DoubtedApprovals {
   }
 
   /** `worth` is the payment's, in minor units. */
-  note(payload: Digest, { name, facts, replacedKeys }: Certificate, worth: bigint): Change {
+  note(
+    payload: Digest,
+    { name, facts, replacedKeys }: Certificate,
+    worth: bigint,
+    formerBank: string | undefined,
+  ): Change {
     this.#context.log({ kind: 'approval_doubted', payload, vendor: name })
     this.#awaiting.add(payload)
     const vendor = toHex(facts.publicKey)
-    return this.#put({ payload, vendor, vendorName: name, replacedKeys, worth, isCancelled: false })
+    return this.#put({ payload, vendor, vendorName: name, replacedKeys, worth, formerBank, isCancelled: false })
   }
 
   /** Ends the wait for a ruling. Returns false if there was none. */

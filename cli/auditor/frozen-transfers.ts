@@ -115,15 +115,19 @@ export class FrozenTransfers {
     return paid ? 'paid_already' : blocks ? 'released' : 'cancelled'
   }
 
-  /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if the bank has paid another. */
+  /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if a bank has paid another, or may have. */
   async #checkPayable(doubted: DoubtedApproval): Promise<Paid | undefined> {
-    const { bank, withholdingBp } = this.#context.home.own
-    this.#doubted.checkPayable(doubted.payload)
-    const paid = await this.#outbox.paidAt(bank, doubted.payload)
-    if (!paid || isShare(paid, doubted, withholdingBp)) return paid
-    const { amount, payee } = paid.statement
+    const { own, members } = this.#context.home
+    const { payload, formerBank, vendorName } = doubted
+    this.#doubted.checkPayable(payload)
+    const paid = await this.#outbox.paidAtEither(payload, formerBank)
+    const instead = `cancel this one, and pay what you still owe ${vendorName} by other means`
+    if (!paid && formerBank !== undefined && members.hasEnded('bank', formerBank))
+      throw new MupibError('conflict', `${formerBank} may have paid for this before it was removed`, { hint: instead })
+    if (!paid || isShare(paid, doubted, own.withholdingBp)) return paid
+    const { bank, amount, payee } = paid.statement
     throw new MupibError('conflict', `${bank} has already paid ${amount} to ${toHex(payee)} for this payment`, {
-      hint: `it pays only once: cancel this one, and pay what you still owe ${doubted.vendorName} by other means`,
+      hint: `it pays only once: ${instead}`,
     })
   }
 

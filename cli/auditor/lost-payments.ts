@@ -166,6 +166,21 @@ export class LostPayments {
     return isInTime(payment) && payment.time > store.vouchedUpTo(toHex(payment.holder))
   }
 
+  /**
+   * Reads a transfer that a vendor shows. It stands only if its key does. But under any key it tells where the vendor
+   * may have been paid, if that bank has not told the recovery.
+   */
+  #readTransfer(digest: Digest, shown: unknown, vendor: Certificate) {
+    const { home, store } = this.#context
+    const signed = ownStatement(home, 'transfer', shown, digest, { mayBeRetired: true })
+    if (!signed || !certifiedKeys(vendor).includes(toHex(signed.statement.payee))) return {}
+    const { signer, bank } = signed.statement
+    return {
+      transfer: home.members.isRetired(signer, Date.now()) ? undefined : signed,
+      perhapsPaid: store.isUnasked(bank) ? signed.statement : undefined,
+    }
+  }
+
   /** Restores a payment as `find` returned it. Throws `rate_limited`. */
   take(
     digest: Digest,
@@ -181,26 +196,31 @@ export class LostPayments {
     const facts = factsOf(payment, home.members)
     const worth = totalOf(facts.worth)
     const known = authorizations.known(digest)
+    const { transfer, perhapsPaid } = this.#readTransfer(digest, shown?.transfer, vendor)
     if (!approval) {
       const declined =
         known?.statement.answer === 'declined'
           ? authorizations.keep(known)
           : authorizations.rule(digest, { answer: 'declined', reason: storeLost })
-      void this.#context.write([keep, declined, ...(isDoubted ? [doubted.note(digest, vendor, worth)] : [])])
+      void this.#context.write([
+        keep,
+        declined,
+        ...(isDoubted ? [doubted.note(digest, vendor, worth, perhapsPaid?.bank)] : []),
+      ])
       return
     }
     this.#context.salesWindow.noteSale()
     doubted.takeOut(digest)
     const user = toHex(payment.holder)
     const payee = { vendor: toHex(vendor.facts.publicKey), vendorName: vendor.name, replacedKeys: vendor.replacedKeys }
-    const ordered = ownStatement(home, 'transfer', shown?.transfer, digest)
-    const transfer = ordered && certifiedKeys(vendor).includes(toHex(ordered.statement.payee)) ? ordered : undefined
+    // as with its redemptions (`Settling.book`), unless only a thief would have signed so much
+    const isPaid = !!perhapsPaid && home.members.hasEnded('bank', perhapsPaid.bank) && perhapsPaid.amount <= worth
     const isKnown = known?.statement.answer === 'approved'
     const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
     const changes = (): Change[] => [
       keep,
       authorizations.keep(approval),
-      settling.restore({ payload: digest, ...payee, worth, transfer, shownUnder }),
+      settling.restore({ payload: digest, ...payee, worth, transfer, perhapsPaid, isPaid, shownUnder }),
     ]
     if (!isOpen) {
       const stale = { operations: [money.putStaleBooks(user, approval.statement.block, true)] }

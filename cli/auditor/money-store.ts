@@ -43,6 +43,8 @@ export interface Settlement {
 /** A payment that is settled only if the operator says so (doubted-approvals.ts). */
 export interface DoubtedApproval
   extends Pick<Settlement, 'payload' | 'vendor' | 'vendorName' | 'replacedKeys' | 'worth'> {
+  /** A former bank that may have paid the vendor, and has not told the recovery. */
+  readonly formerBank?: string | undefined
   readonly isCancelled: boolean
 }
 

@@ -168,11 +168,16 @@ export class Outbox implements Sender {
 
   /** Returns what a bank has paid for the payment of an open transfer, which may be another one. Throws what asking throws. */
   async paidFor({ payload, transfer }: Settlement): Promise<Settlement['transfer']> {
-    const { home } = this.#context
     // it may have been on its way when the key was revoked
     await this.#transfers.of(transfer!.statement.bank).settled()
-    for (const bank of new Set([transfer!.statement.bank, home.own.bank])) {
-      const paid = await this.paidAt(bank, payload)
+    return this.paidAtEither(payload, transfer!.statement.bank)
+  }
+
+  /** Returns what another bank or the present one has paid for a payment. Throws what asking throws. */
+  async paidAtEither(payment: Digest, other: string | undefined): Promise<Settlement['transfer']> {
+    const { own } = this.#context.home
+    for (const bank of new Set([other ?? own.bank, own.bank])) {
+      const paid = await this.paidAt(bank, payment)
       if (paid) return paid
     }
     return undefined

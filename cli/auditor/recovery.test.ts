@@ -16,7 +16,7 @@ import { writeRunFile } from '../shared/run-file.ts'
 import { reconcileBooks } from '../testing/audit.ts'
 import { rekey } from '../testing/auditor.ts'
 import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
-import { keepCopy, payWith, restoreCopy, userKey } from '../testing/homes.ts'
+import { keepCopy, payWith, restoreCopy, userKey, wipe } from '../testing/homes.ts'
 import { loseReplies } from '../testing/lost-replies.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
 import { Auditors } from '../vendor/auditors.ts'
@@ -33,8 +33,6 @@ beforeEach(async () => {
   world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100, paymentMs: 10_000 } })
 })
 afterEach(() => world.close())
-
-const wipe = (store: string): void => fs.rmSync(store, { recursive: true })
 
 /** Returns what is wrong in the books of auditor, bank and vendors. */
 async function faults(auditor: Auditor): Promise<unknown[]> {

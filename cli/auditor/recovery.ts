@@ -52,7 +52,10 @@ const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
 /** Takes up the own blocks and transfers that the store lacks. Throws if the auditor's bank does not answer. */
 export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
   const { store, money, home } = context
-  const unknown = await paidBefore(context, parts)
+  // the auditor may have had its account elsewhere before
+  const banks = home.members.all('bank').map(({ name }) => name)
+  const told = await Promise.all(banks.map(bank => paidBefore(context, parts, bank)))
+  const unknown = told.flatMap(transfers => transfers ?? [])
   const undecided = unknown.filter(({ statement }) => !store.payments.hasFinalAnswer(statement.payload))
   const paid: Paid = new Map(undecided.map(transfer => [transfer.statement.payload, transfer]))
   const lost = await store.lostBlocks()
@@ -73,6 +76,7 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
     {
       operations: [
         ...strayRows,
+        ...banks.map((bank, index) => store.putUnasked(bank, !told[index])),
         store.putRecovery({ at, isComplete: true }),
         store.putUncheckedSince(undefined),
         store.putAwaitsSales(true),
@@ -85,29 +89,28 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
 }
 
 /**
- * Asks every bank, because the auditor may have had its account elsewhere before. Throws `unreachable` and the like if
- * its present one does not answer: it would not know whom it has paid.
+ * Returns the transfers that a bank has paid and the store lacks; undefined if it does not tell. For the present bank, that
+ * throws `unreachable` and the like: the auditor would not know whom it has paid.
  */
-async function paidBefore(context: Context, { checks }: RecoveryParts): Promise<SignedStatement<Transfer>[]> {
+async function paidBefore(context: Context, { checks }: RecoveryParts, bank: string) {
   const { home, log } = context
-  const paid = home.members.all('bank').map(async ({ name }) => {
-    try {
-      const unknown: SignedStatement<Transfer>[] = []
-      // an old copy knows most of them, and millions would not fit into memory
-      for await (const transfer of paidTransfers({ identity: identityOf(home), checks }, home, name))
-        if (isMissing(context, transfer.statement)) unknown.push(transfer)
-      return unknown
-    } catch (error) {
-      const { code, message } = toMupibError(error)
-      if (name === home.own.bank)
-        throw new MupibError(code, `${name} does not say whom it has paid for this auditor: ${message}`, {
-          hint: 'start the bank first',
-        })
-      log({ kind: 'bank_unasked', bank: name, code })
-      return []
-    }
-  })
-  return (await Promise.all(paid)).flat()
+  try {
+    const unknown: SignedStatement<Transfer>[] = []
+    // an old copy knows most of them, and millions would not fit into memory
+    for await (const transfer of paidTransfers({ identity: identityOf(home), checks }, home, bank))
+      if (isMissing(context, transfer.statement)) unknown.push(transfer)
+    return unknown
+  } catch (error) {
+    const { code, message } = toMupibError(error)
+    if (bank === home.own.bank)
+      throw new MupibError(code, `${bank} does not say whom it has paid for this auditor: ${message}`, {
+        hint: home.members.hasEnded('bank', bank)
+          ? 'it was removed: name another in config.json'
+          : 'start the bank first',
+      })
+    log({ kind: 'bank_unasked', bank, code })
+    return undefined
+  }
 }
 
 /** Returns blocks that are undecided in an old copy although the ledger has later ones. */

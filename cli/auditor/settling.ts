@@ -51,6 +51,8 @@ interface RestoredPayment {
   readonly replacedKeys?: Settlement['replacedKeys']
   readonly worth: bigint
   readonly transfer?: SignedStatement<Transfer> | undefined
+  /** Where the vendor may have been paid already. A new transfer goes there, because a bank pays once for a payment. */
+  readonly perhapsPaid?: Pick<Transfer, 'bank' | 'payee'> | undefined
   /** True if the bank has carried out the transfer. */
   readonly isPaid?: boolean
   readonly shownUnder?: Settlement['shownUnder']
@@ -96,8 +98,9 @@ export class Settling {
     const { withholdingBp } = this.#context.home.own
     const before = this.#settlement(payload)
     const whole = wholeShareOf(worth, withholdingBp)
+    const isOwed = vendor !== '' && whole > 0n
     const transfer =
-      before?.transfer ?? shown ?? (vendor === '' || whole === 0n ? undefined : this.#sign(payload, vendor, whole))
+      before?.transfer ?? shown ?? (isOwed ? this.#sign(payload, vendor, whole, restored.perhapsPaid) : undefined)
     const amount = transfer?.statement.amount ?? 0n
     const payee = transfer ? toHex(transfer.statement.payee) : vendor
     const isNew = transfer !== undefined && before?.transfer === undefined
@@ -165,10 +168,16 @@ export class Settling {
     return this.#recent.get(payload) ?? this.#context.money.settlement(payload)
   }
 
-  #sign(payload: Digest, vendor: string, amount: bigint): SignedStatement<Transfer> {
+  #sign(
+    payload: Digest,
+    vendor: string,
+    amount: bigint,
+    to?: RestoredPayment['perhapsPaid'],
+  ): SignedStatement<Transfer> {
     const { network, fingerprint: signer, key, own } = this.#context.home
     const heading = { network, signer, payload, time: Date.now() }
-    return signStatement({ kind: 'transfer', ...heading, bank: own.bank, payee: bytesOfHex(vendor), amount }, key)
+    const { bank, payee } = to ?? { bank: own.bank, payee: bytesOfHex(vendor) }
+    return signStatement({ kind: 'transfer', ...heading, bank, payee, amount }, key)
   }
 
   /** Stores a settlement, with the vendor's totals if they change. If it is open, orders its transfer. */
@@ -199,16 +208,24 @@ export class Settling {
     }
   }
 
-  /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. */
-  book(decided: DecidedBlock, { mayBeThiefs } = { mayBeThiefs: false }): Change {
-    const due = this.#redemptionsOf(decided)
+  /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. `lost` is for a lost store's. */
+  book(decided: DecidedBlock, lost?: { readonly mayBeThiefs: boolean }): Change {
+    const { home, money } = this.#context
+    const redemptions = this.#redemptionsOf(decided)
+    // a bank is removed after everybody has settled with it, and cannot confirm that again
+    const past = redemptions.filter(({ bank }) => lost && home.members.hasEnded('bank', bank))
+    const due = redemptions
+      .filter(one => !past.includes(one))
+      .map(one => [this.#sender.next('redemption'), one] as const)
+    for (const [, { bank, amount }] of due) this.#banks.add(bank, amount)
     // a thief can make up tokens in any bank's name for which nobody is charged
-    const books = [...(mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
+    const books = [...(lost?.mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
     for (const { payload } of decided.transactions) this.#recent.delete(payload)
     return {
       operations: [
         ...books,
-        ...due.map(([number, redemption]) => this.#context.money.putOpenRedemption(number, redemption)),
+        ...past.flatMap(redemption => money.putRedeemed(redemption, Date.now())),
+        ...due.map(([number, redemption]) => money.putOpenRedemption(number, redemption)),
       ],
       done: () => {
         for (const [number, redemption] of due) this.#sender.addRedemption(number, redemption)
@@ -305,14 +322,11 @@ export class Settling {
     return worth
   }
 
-  #redemptionsOf({ user, number, transactions, givenUp = [] }: DecidedBlock): (readonly [number, OpenRedemption])[] {
+  #redemptionsOf({ user, number, transactions, givenUp = [] }: DecidedBlock): OpenRedemption[] {
     const consumedIn = (payments: typeof transactions) => this.#worthByBank(payments, ({ use }) => use === 'consumed')
     const due = consumedIn(transactions)
-    return [...new Set([...due.keys(), ...consumedIn(givenUp).keys()])].map(bank => {
-      const amount = due.get(bank) ?? 0n
-      this.#banks.add(bank, amount)
-      return [this.#sender.next('redemption'), { user, number, bank, amount }] as const
-    })
+    const banks = new Set([...due.keys(), ...consumedIn(givenUp).keys()])
+    return [...banks].map(bank => ({ user, number, bank, amount: due.get(bank) ?? 0n }))
   }
 }
 

@@ -1,5 +1,3 @@
-// An auditor whose store lacks payments and no blocks, so that only a bank or a till can tell.
-import * as fs from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -10,7 +8,7 @@ import type { Bank } from '../bank/bank.ts'
 import { statementToText } from '../shared/authorization.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
-import { keepCopy, restoreCopy, writeHome } from '../testing/homes.ts'
+import { keepCopy, restoreCopy, wipe, writeHome } from '../testing/homes.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
 import { VendorStore } from '../vendor/store.ts'
 import type { PaymentEntry } from '../wallet/entries.ts'
@@ -43,7 +41,6 @@ afterEach(() => world.close().finally(() => shown.mockRestore()))
 
 const behind = { code: 'store_behind' }
 const asItIs = (): void => {}
-const wipe = (store: string): void => fs.rmSync(store, { recursive: true })
 const bankIsBack = (): void => world.address('bank', bankUrl)
 
 async function restartWithoutBank(meanwhile: (store: string) => void): Promise<void> {

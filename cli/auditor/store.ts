@@ -206,6 +206,15 @@ export class AuditorStore {
     return put(actorKey(actorPrefixes.recovery), new Writer(9).u64(at).boolean(isComplete).finish())
   }
 
+  /** Returns whether a bank has not told the last recovery whom it has paid. */
+  isUnasked(bank: string): boolean {
+    return this.database.has(actorKey(actorPrefixes.unaskedBank, Buffer.from(bank)))
+  }
+
+  putUnasked(bank: string, isUnasked: boolean): WriteOp {
+    return (isUnasked ? put : drop)(actorKey(actorPrefixes.unaskedBank, Buffer.from(bank)))
+  }
+
   /** Returns whether tills have not had their time yet after the last recovery (sales-window.ts). */
   awaitsSales(): boolean {
     return this.database.has(actorKey(actorPrefixes.awaitsSales))

@@ -88,8 +88,11 @@ export function weighNextRefusal(): void {
 /** Copies the store of a stopped party, for `restoreCopy`. */
 export const keepCopy = (store: string): void => fs.cpSync(store, `${store}.old`, { recursive: true })
 
+/** Deletes the store of a stopped party. */
+export const wipe = (store: string): void => fs.rmSync(store, { recursive: true })
+
 /** Puts the old copy in the place of a stopped party's store. */
 export function restoreCopy(store: string): void {
-  fs.rmSync(store, { recursive: true })
+  wipe(store)
   fs.renameSync(`${store}.old`, store)
 }

@@ -1,0 +1,130 @@
+// An auditor has moved to another bank, and the former one is away or has ended.
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
+import { toHex } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/hash.ts'
+import { statementToJson } from '../../proto/statements.ts'
+import { keyOf } from '../../proto/testing/fixtures.ts'
+import type { Bank } from '../bank/bank.ts'
+import { reconcileBooks } from '../testing/audit.ts'
+import { rekey } from '../testing/auditor.ts'
+import { endMember, openAccount } from '../testing/bank.ts'
+import { keepCopy, restoreCopy, userKey, wipe, writeHome } from '../testing/homes.ts'
+import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
+import { readRuled } from '../vendor/auditors.ts'
+import type { Auditor } from './auditor.ts'
+import { DoubtedApprovals } from './doubted-approvals.ts'
+
+let world: PartyWorld
+let second: Bank
+let auditor: Auditor
+let kiosk: ServedTill
+let payment: Digest
+
+// The first bank pays the kiosk 8 for a sale, which is in no block yet.
+beforeEach(async () => {
+  world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100 } })
+  second = await world.addBank('bank-2')
+  auditor = await world.auditor(100)
+  await openAccount(second, world.net, 'auditor', 'auditor', 1_000, keyOf('auditor'))
+  for (const bank of [world.bank, second]) await openAccount(bank, world.net, 'vendor', 'kiosk')
+  const wallet = await world.wallet('alice', 10)
+  await wallet.withdraw(10)
+  await world.restartBank(keepCopy)
+  kiosk = await world.till('kiosk', { bank: 'bank-2' })
+  payment = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 10n })).entry.digest
+  await auditor.outbox.settled()
+  await kiosk.stop()
+})
+afterEach(() => world.close().finally(() => vi.restoreAllMocks()))
+
+const received = (): bigint[] =>
+  [world.bank, second].map(bank => bank.account(toHex(userKey('kiosk').publicKey)).balance)
+
+const move = () => writeHome(world.net, 'auditor', { bank: 'bank-2', services: '../services.json' })
+
+/** Returns a function that brings the first bank back. */
+function hideBank(): () => void {
+  const url = world.urlOf('bank')
+  world.address('bank', 'http://127.0.0.1:1')
+  return () => world.address('bank', url)
+}
+
+/** The auditor recovers at the second bank, and the kiosk brings its sale back. */
+async function recover(key: 'same' | 'new'): Promise<void> {
+  auditor = await world.restartAuditor(async store => {
+    wipe(store)
+    move()
+    if (key === 'new') await rekey(world, auditor.home)
+  }, true)
+  const { stop } = await world.openTill(kiosk.till.home.dir)
+  await eventually(() => expect(auditor.context.store.payments.presented(payment)).toBeDefined(), 10_000)
+  await stop()
+}
+
+async function expectSettled(balances: readonly bigint[]): Promise<void> {
+  expect([await auditor.flush(), received()]).toMatchObject([{ undone: 0 }, balances])
+  const { checks, unchecked } = await reconcileBooks(auditor)
+  expect([...checks.filter(({ holds }) => !holds), ...unchecked]).toEqual([])
+}
+
+it('reconciles without a bank that has ended, and says so', async () => {
+  await auditor.flush()
+  endMember(world.net, 'bank')
+  auditor = await world.restartAuditor(move)
+  expect(await reconcileBooks(auditor)).toMatchObject({ holds: true, endedBanks: ['bank'] })
+})
+
+it('does not tell its operator to start a bank that has ended', async () => {
+  endMember(world.net, 'bank')
+  await expect(world.restartAuditor(wipe, true)).rejects.toMatchObject({ hint: expect.stringContaining('another') })
+})
+
+it.for(['same', 'new'] as const)('repeats nothing of a bank that has ended, with the %s key', async key => {
+  await auditor.flush()
+  endMember(world.net, 'bank')
+  await recover(key)
+  await expectSettled([8n, 0n])
+})
+
+it('does not pay again what a bank that is away has paid under a revoked key', async () => {
+  await auditor.flush()
+  const bringBack = hideBank()
+  await recover('new')
+  bringBack()
+  await expectSettled([8n, 0n])
+})
+
+it('pays at its present bank if the former one says that it has not', async () => {
+  await auditor.flush()
+  await auditor.outbox.close()
+  await world.restartBank(restoreCopy)
+  await recover('new')
+  await expectSettled([0n, 8n])
+})
+
+it('asks the former bank before it pays a doubted approval', async () => {
+  vi.spyOn(DoubtedApprovals.prototype, 'checkPayable').mockReturnValue()
+  const bringBack = hideBank()
+  await recover('new')
+  await expect(auditor.frozen.rule(payment, 'pay')).rejects.toMatchObject({ code: 'unreachable' })
+  bringBack()
+  expect(await auditor.frozen.rule(payment, 'pay')).toBe('paid_already')
+  await expectSettled([8n, 0n])
+})
+
+it('pays no doubted approval that a bank may have paid before its end', async () => {
+  vi.spyOn(DoubtedApprovals.prototype, 'checkPayable').mockReturnValue()
+  endMember(world.net, 'bank')
+  await recover('new')
+  await expect(auditor.frozen.rule(payment, 'pay')).rejects.toMatchObject({ code: 'conflict' })
+})
+
+it('is not shown a transfer that came after the end of its bank, as a thief would sign it', async () => {
+  endMember(world.net, 'bank')
+  const { till } = await world.openTill(kiosk.till.home.dir)
+  await eventually(() => expect(till.home.members.hasEnded('bank', 'bank')).toBe(true), 10_000)
+  const sale = till.sale(payment)
+  const told = { authorization: statementToJson(sale.authorization!), transfer: statementToJson(sale.transfer!) }
+  expect(readRuled(till.home, sale, told).transfer).toBeUndefined()
+})
