@@ -95,8 +95,10 @@ describe('a wallet that names another bank (U8)', () => {
     await wallet.recover()
     expect(wallet.balance()).toMatchObject({ open: 0, tokens: 0, ofOtherBanks: 6 })
     await wallet.close()
-    const returned = await run('user', 'return', '--all', '--no-json', '--dir', wallet.home.dir)
-    expect(returned).toMatchObject({ exitCode: 1, output: expect.stringContaining('left in tokens of bank:') })
+    for (const command of [['return', '--all'], ['return', '--unchecked'], ['recover']]) {
+      const ran = await run('user', ...command, '--no-json', '--dir', wallet.home.dir)
+      expect(ran).toMatchObject({ exitCode: 1, output: expect.stringContaining('left in tokens of bank:') })
+    }
     wallet = await moved(wallet, 'bank')
     expect([money(world.bank, 'alice'), money(second, 'alice'), wallet.balance().tokens]).toEqual([994n, 1_000n, 6])
   })
@@ -220,6 +222,17 @@ describe('a restored wallet', () => {
     await wallet.withdraw(10)
     await (await restored(wallet)).returnUnchecked()
     expect(money(world.bank, 'alice')).toBe(1_000n)
+  })
+
+  it('says what to do if its bank has ended', async () => {
+    const auditor = await auditorAt('bank-2')
+    const original = await world.wallet('alice')
+    await original.withdraw(4)
+    await ended('bank', auditor)
+    const wallet = await restored(original)
+    const problem = { code: 'certificate_dead', hint: expect.stringContaining('your present bank') }
+    expect(await wallet.recover()).toMatchObject({ problem })
+    await expect(wallet.returnUnchecked()).rejects.toMatchObject(problem)
   })
 
   it('doubts the tokens of a payment whose auditor has ended (U6)', async () => {

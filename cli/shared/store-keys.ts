@@ -93,6 +93,7 @@ export const actorPrefixes = {
   restoration: 0x65, // nothing → when the wallet was restored, and whom it has to ask
   refusedOrder: 0x66, // name of an order (16) → nothing; the bank refused it
   writeOff: 0x67, // name of a bank, 0, its revoked certificates then (8), first token (48) → tokens that ended on its word
+  lastAuditor: 0x68, // nothing → the auditor that the wallet named at its last payment, or when it got its first tokens
 
   channel: 0x80, // channel (32) → terms of a channel, with the client's secrets or the vendor's signature
   channelProgress: 0x81, // channel (32) → the channel's progress, and the claim that ends it

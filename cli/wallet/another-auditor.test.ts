@@ -146,6 +146,26 @@ it.each([
   expect(restored.balance()).toMatchObject(left)
 })
 
+it('as an old copy from before the move, does not spend again what waits at the first', async () => {
+  const { kiosk, wallet } = await setUp({ paymentMs: 1_500, driftMs: 1 })
+  await wallet.close()
+  keepCopy(wallet.home.store)
+  await payAndClose(await world.wallet('alice'), kiosk.till)
+  restoreCopy(wallet.home.store)
+  const copy = await atSecond()
+  await expect(copy.pay(newspaper(1n))).rejects.toMatchObject({ code: 'store_behind' })
+  await eventually(() => copy.checkRestored(), 10_000)
+  expect(copy.balance()).toMatchObject({ tokens: 2, unchecked: 1 })
+})
+
+it('pays there while the first is away, and then has no more questions for that', async () => {
+  const { kiosk, wallet } = await setUp()
+  await wallet.close()
+  world.address('auditor', nowhere)
+  expect((await payAndClose(await atSecond(), kiosk.till)).state).toBe('delivered')
+  expect((await atSecond()).book.formerAuditor).toBeUndefined()
+})
+
 it('forgets the first auditor once all its tokens are checked, whatever is open since', async () => {
   const { kiosk, wallet } = await setUp({ paymentMs: 1_500, driftMs: 1 })
   await wallet.book.doubt(1)

@@ -36,6 +36,7 @@ export class WalletBook {
   #lastWrite = Promise.resolve()
   #hasFailed = false
   #restoration: Restoration | undefined
+  #lastAuditor: string | undefined
 
   private constructor(
     home: WalletHome,
@@ -52,6 +53,7 @@ export class WalletBook {
     this.#totals = store.totals()
     this.#lastNumber = lastNumber
     this.#restoration = store.restoration()
+    this.#lastAuditor = store.lastAuditor()
   }
 
   static async open(home: WalletHome, store: WalletStore): Promise<WalletBook> {
@@ -101,6 +103,11 @@ export class WalletBook {
     return this.#restoration
   }
 
+  /** The auditor that the wallet has left, until it has paid through the next. If this store is an old copy, its original may have paid there. */
+  get formerAuditor(): string | undefined {
+    return this.#lastAuditor === this.#home.own.auditor ? undefined : this.#lastAuditor
+  }
+
   /** Returns the present auditor, and former ones in whose queues tokens may wait that are not checked yet. */
   get auditorsToAsk(): string[] {
     const isInDoubt =
@@ -113,7 +120,7 @@ export class WalletBook {
   async doubt(restoredAt: number): Promise<number> {
     // of every bank, since the wallet may go back to a former one
     const free = [...this.#tokens.values()].filter(({ state }) => state.kind === 'free')
-    this.#restoration = { restoredAt, auditors: this.auditorsToAsk }
+    this.#restoration = { restoredAt, auditors: this.auditorsToAsk.concat(this.formerAuditor ?? []) }
     await this.apply({ type: 'doubt', tokens: free }, [this.store.putRestoration(this.#restoration)])
     return free.length
   }
@@ -202,7 +209,12 @@ export class WalletBook {
       else this.#tokens.delete(name)
     }
     this.#totals = totalsAfter(this.#totals, event)
-    return [...changes.map(change => this.store.putChange(change)), this.store.putTotals(this.#totals)]
+    const operations = [...changes.map(change => this.store.putChange(change)), this.store.putTotals(this.#totals)]
+    if (this.#lastAuditor === undefined || (event.type === 'pledge' && this.formerAuditor)) {
+      this.#lastAuditor = this.#home.own.auditor
+      operations.push(this.store.putLastAuditor(this.#lastAuditor))
+    }
+    return operations
   }
 
   #write(operations: readonly WriteOp[]): Promise<void> {

@@ -227,7 +227,7 @@ function addReturn(user: Command): void {
           : wallet.returnTokens(options.count, options.anyway))
         const rows = await Promise.all(outcomes.map(outcomeJson))
         // whoever empties a wallet before its key is revoked must not take this for done
-        const note = options.all ? await moneyLeftIn(wallet) : ''
+        const note = options.all ? await moneyLeftIn(wallet) : options.unchecked ? moneyAtFormerBank(wallet) : ''
         output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free') + note)
         const problem = outcomes.find(outcome => outcome.problem)?.problem
         const { isShortReturn } = await entriesModule()
@@ -269,8 +269,8 @@ function addRecover(user: Command): void {
         const { isShortReturn } = await entriesModule()
         const hasFailed = ({ entry, problem }: Outcome) =>
           entry.kind === 'payment' ? holdsMoney(entry) : problem || (entry.kind === 'return' && isShortReturn(entry))
-        const lacksTokens = unordered > 0 || left.some(at => 'tokens' in at)
-        if (problem || lacksTokens || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
+        const isMoneyLeft = unordered > 0 || left.some(at => 'tokens' in at) || moneyAtFormerBank(wallet) !== ''
+        if (problem || isMoneyLeft || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
       }),
     )
 }

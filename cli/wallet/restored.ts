@@ -13,10 +13,10 @@ import { atMost } from '../shared/timers.ts'
 import { issuerOf } from './book.ts'
 import { byAge, type OwnToken, tokenName } from './rules.ts'
 import type { Restoration } from './store.ts'
-import type { WalletContext } from './wallet.ts'
+import type { WalletContext, WalletHome } from './wallet.ts'
 
-/** A payment does not need the bank, so it waits no longer than this for it, in milliseconds. */
-const bankPatienceMs = 1_000
+/** A payment needs neither the bank nor a former auditor, so it waits no longer than this for them, in milliseconds. */
+const patienceMs = 1_000
 
 /**
  * Asks auditor and bank whether this wallet has paid or returned something that its store lacks. If so, the store is
@@ -25,22 +25,25 @@ const bankPatienceMs = 1_000
  */
 export async function refuseOldCopy(context: WalletContext): Promise<void> {
   const { home, book, news } = context
-  const revoked = (): number => home.members.revokedCount(home.own.bank) + home.members.revokedCount(home.own.auditor)
+  const { bank, auditor } = home.own
+  const former = book.formerAuditor
+  const revoked = (): number => home.members.revokedCount(bank) + home.members.revokedCount(auditor)
   const revokedBefore = revoked()
   const atBank = lacksReturn(context)
-  const atAuditor = lacksPayment(context)
-  const [hasPaid, hasReturned] = await Promise.all([
+  const atAuditor = lacksPayment(context, auditor)
+  const [hasPaid, hasPaidBefore, hasReturned] = await Promise.all([
     atAuditor.catch(() => false),
-    atMost(bankPatienceMs, atBank),
+    former !== undefined && atMost(patienceMs, lacksPayment(context, former)).catch(() => false),
+    atMost(patienceMs, atBank),
     news.refresh(),
   ])
   // a thief may have been faster than the news
   if (revoked() > revokedBefore) return refuseOldCopy(context)
-  // the auditor's failure is thrown only now, so that it cannot hide what the bank found
-  if (!hasReturned) await atAuditor
-  if (!hasPaid && !hasReturned) return
+  // the auditor's failure is thrown only now, so that it cannot hide what the others found
+  if (!hasPaid && !hasPaidBefore && !hasReturned) return void (await atAuditor)
   const unchecked = await book.doubt(Date.now())
-  const known = hasPaid ? `${home.own.auditor} knows a payment` : `${home.own.bank} knows a use of tokens`
+  const known =
+    hasPaid || hasPaidBefore ? `${hasPaid ? auditor : former} knows a payment` : `${bank} knows a use of tokens`
   throw new MupibError('store_behind', `${known} that this wallet lacks: its store is an old copy`, {
     hint: 'mupib user recover finds out which tokens are left',
     unchecked,
@@ -58,20 +61,27 @@ async function lacksReturn(context: WalletContext): Promise<boolean> {
   return !!states && oldest.some((token, at) => states[at] !== 'unknown' && book.isUnchanged(token))
 }
 
-async function lacksPayment({ home, parties, book }: WalletContext): Promise<boolean> {
-  const { key, own } = home
+async function lacksPayment({ home, parties, book }: WalletContext, auditor: string): Promise<boolean> {
   const reply = new FieldReader(
-    await parties.auditor(own.auditor, 'GET', '/payments/newest'),
+    await parties.auditor(auditor, 'GET', '/payments/newest'),
     "the auditor's newest payment",
     'malformed',
   )
   if (!reply.has('payment')) return false
   // otherwise an auditor could make up a payment, or its time, and stop all its users from paying
-  const payment = readSignedParts(reply.raw('payment'), own.auditor, key.publicKey)
+  const payment = readSignedParts(reply.raw('payment'), auditor, home.key.publicKey)
   if (payment.time <= (book.restoration?.restoredAt ?? 0)) return false
   for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
     if (entry.kind === 'payment' && entry.digest === payment.digest) return false
   return true
+}
+
+/** Throws `certificate_dead` if the wallet's bank was removed. A backup may be from before its user moved. */
+export function checkBankServes({ members, own }: WalletHome): void {
+  if (members.hasEnded('bank', own.bank))
+    throw new MupibError('certificate_dead', `${own.bank} was removed, and nobody takes its tokens any more`, {
+      hint: 'name your present bank in config.json, and run mupib user recover',
+    })
 }
 
 /** Tokens in one request. */
@@ -114,9 +124,10 @@ export async function checkRestored(context: WalletContext, { restoredAt }: Rest
   const { home, book } = context
   const unchecked = book.tokensIn('unchecked')
   if (unchecked.length === 0) return []
+  checkBankServes(home)
   if (home.members.hasEnded('auditor', home.own.auditor))
     throw new MupibError('certificate_dead', `${home.own.auditor} was removed, and checks no tokens any more`, {
-      hint: 'mupib user return --unchecked gets back the money for those that are unused',
+      hint: 'name your present auditor in config.json, and repeat this; if you have had no other: mupib user return --unchecked',
     })
   const { paymentMs, driftMs } = home.genesis.timing
   // deadlines end by the auditor's clock

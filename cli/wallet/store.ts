@@ -152,6 +152,15 @@ export class WalletStore {
     return row && decodeJson<Restoration>(row)
   }
 
+  putLastAuditor(name: string): WriteOp {
+    return put(actorKey(actorPrefixes.lastAuditor), encodeJson({ name }))
+  }
+
+  lastAuditor(): string | undefined {
+    const row = this.#database.get(actorKey(actorPrefixes.lastAuditor))
+    return row && decodeJson<{ name: string }>(row).name
+  }
+
   totals(): Totals {
     const row = this.#database.get(actorKey(actorPrefixes.walletTotals))
     return row ? decodeJson<Totals>(row) : noTotals

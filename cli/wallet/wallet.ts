@@ -19,7 +19,7 @@ import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
 import { type LeftAtBank, Orders } from './orders.ts'
 import { Payments, type Purchase } from './payments.ts'
 import { Repeats } from './repeats.ts'
-import { checkRestored, refuseOldCopy } from './restored.ts'
+import { checkBankServes, checkRestored, refuseOldCopy } from './restored.ts'
 import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
 import type { OwnToken } from './rules.ts'
 import { type Restoration, WalletStore } from './store.ts'
@@ -311,6 +311,7 @@ export class Wallet {
   async returnUnchecked(): Promise<readonly Outcome<ReturnEntry>[]> {
     // a restored store knows only the certificates in genesis
     await this.#context.news.refresh()
+    checkBankServes(this.home)
     await dropUsed(this.#context)
     return this.#giveBack(this.book.tokensIn('unchecked'))
   }

@@ -114,7 +114,7 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'old-wallet-misses-return',
     'a wallet with an old store pays with tokens that were given back since',
-    change(restored, 'if (!hasPaid && !hasReturned)', 'if (!hasPaid && (!hasReturned || BUG))'),
+    change(restored, '&& !hasReturned)', '&& (!hasReturned || BUG))'),
   ),
   bugInLoss(
     'old-auditor-starts',
