@@ -31,6 +31,7 @@ import { bookCash } from './cash.ts'
 import type { OpeningRequest } from './channel-rules.ts'
 import { Channels } from './channels.ts'
 import { Context } from './context.ts'
+import { type RedeemedStretch, redeemEnded } from './ended-auditors.ts'
 import { noAccountError } from './errors.ts'
 import { Expiry } from './expiry.ts'
 import type { BankHome } from './home.ts'
@@ -379,6 +380,11 @@ export class Bank {
     const redeemed = await this.#redemptions.redeem(answers, by, givenUp)
     if (givenUp) this.#refunded(redeemed.results.map(({ user }) => bytesOfHex(user)))
     return { ...redeemed, startedAt: this.#startedAt }
+  }
+
+  /** Does the same from the ledger, for an auditor that has ended. See `redeemEnded`. */
+  redeemEnded(auditor: string, after: number): Promise<RedeemedStretch> {
+    return redeemEnded(this.#context, this.client, this.#redemptions, { auditor, after })
   }
 
   /** When the bank started, in milliseconds since 1970. Its store may be an old copy of one that it had before. */

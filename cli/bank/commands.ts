@@ -29,6 +29,7 @@ export function addBankCommands(program: Command): void {
   addPublish(bank)
   addReturn(bank)
   addRedeem(bank)
+  addRedeemEnded(bank)
   addReading(bank)
 }
 
@@ -139,6 +140,27 @@ function addRedeem(bank: Command): void {
         })
       })
     })
+}
+
+function addRedeemEnded(bank: Command): void {
+  bank
+    .command('redeem-ended <auditor>')
+    .description('after a restore: pay an auditor that has ended for its blocks on the ledger, unless that is booked')
+    .examples('mupib bank redeem-ended auditor')
+    .does((output, auditor: string) =>
+      withBank(output, async operations => {
+        const paid = { blocks: 0, amount: 0n }
+        for (let after = 0; ; ) {
+          const { reached, height, blocks, amount } = await operations.redeemEnded(auditor, after)
+          paid.blocks += blocks
+          paid.amount += BigInt(amount)
+          if (reached >= height) break
+          output.progress(`read ${reached} of ${height} blocks of the ledger`)
+          after = reached
+        }
+        output.result(paid, () => pairs(Object.entries(paid)))
+      }),
+    )
 }
 
 function addReading(bank: Command): void {

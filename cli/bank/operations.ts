@@ -1,5 +1,7 @@
 // A bank's operations for its operator: at the running service, or in this process on the bank's store.
 import { bytesOfHex, fromHex } from '../../proto/bytes.ts'
+import { parseCertificate } from '../../proto/certificates.ts'
+import { sha256Hex } from '../../proto/hash.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { isoTime } from '../../proto/time.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
@@ -47,7 +49,10 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
   return {
     /** Opens an account for a certificate in base64. */
     async open(certificate: string) {
-      const checked = checks.check(certificateBytes(certificate), partyRoles, Date.now())
+      const der = certificateBytes(certificate)
+      // after the loss of a store, the vendors of an auditor that has ended are paid from its account again
+      const isOfEnded = bank.home.members.ofCertificate(sha256Hex(der))?.hasEnded
+      const checked = isOfEnded ? parseCertificate(der) : checks.check(der, partyRoles, Date.now())
       return { account: accountToJson(await bank.openAccount(checked)) }
     },
     accounts: async (name?: string) => ({
@@ -69,6 +74,7 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
+    redeemEnded: async (auditor: string, after: number) => plain(await bank.redeemEnded(auditor, after)),
     /** Returns a page for `wholeStatement`. */
     statement: async (account: string, after: number) =>
       statementToJson(bank.account(account), await bank.statement(account, after)),
@@ -94,6 +100,7 @@ function remoteBank(home: BankHome, base: string): BankOperations {
       call('GET', `/publications/${publication}/tokens${holder === undefined ? '' : `?holder=${holder}`}`),
     takeBack: given => call('POST', '/returns', given),
     redeem: answers => call('POST', '/redemptions', { answers }),
+    redeemEnded: (auditor, after) => scan('POST', '/redemptions/ended', { auditor, after }),
     statement: (account, after) => call('GET', `/statement/${account}?after=${after}`),
     books: () => scan('GET', '/books'),
     proof: publication => call('GET', `/publications/${publication}/proof`),

@@ -67,6 +67,7 @@ describe('who may ask what', () => {
       [user, 'GET', `/statement/${keyText(user)}`, undefined],
       [user, 'POST', '/issue', { holder: keyText(user), count: 1 }],
       [vendor, 'POST', '/redemptions', { answers: ['00'] }],
+      [vendor, 'POST', '/redemptions/ended', { auditor: 'auditor', after: 0 }],
       [user, 'POST', '/transfers', { transfers: [{ content: '00', signature: '00'.repeat(64) }] }],
     ] as const)
       await expect(served.ask(by, method, path, given)).rejects.toMatchObject({ code: 'wrong_role' })
@@ -148,6 +149,7 @@ describe('who may ask what', () => {
         "/publications/{number}/tokens",
         "/publish",
         "/redemptions",
+        "/redemptions/ended",
         "/redemptions/{record}",
         "/reputation/{key}",
         "/returns",

@@ -178,6 +178,11 @@ export const bankSchemas = {
     object({ results: list(redeemed), balance: amount, startedAt: count }),
     { body: object({ answers: list(anyHex(limits.clientFrameBytes), batchMax, 1) }, { givenUp }) },
   ),
+  redeemEnded: route(
+    'the same from the ledger above a height, for an auditor that has ended; repeat it from `reached` until that is `height`',
+    object({ reached: count, height: count, blocks: count, amount }),
+    { body: object({ auditor: text, after: count }) },
+  ),
   transfer: route(
     'pays vendors from the account of the auditor that signed it; without transfers, says only since when the bank runs',
     object({ results: list(transferred), balance: amount, startedAt: count }),

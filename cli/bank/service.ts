@@ -209,6 +209,11 @@ function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, 
       checkSignedSince(request, bank.startedAt)
       return bank.refusals.guard(reply, () => operations[kind](account, amount, reference))
     })
+  server.post<{ Body: { auditor: string; after: number } }>(
+    '/redemptions/ended',
+    { schema: bankSchemas.redeemEnded },
+    ({ body }) => operations.redeemEnded(body.auditor, body.after),
+  )
   server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
   server.get<{ Params: { record: string } }>('/redemptions/:record', { schema: bankSchemas.paidFor }, ({ params }) => {
     const redemption = bank.redemption(params.record)
