@@ -12,6 +12,7 @@ import { endMember, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, userKey, wipe, writeHome } from '../testing/homes.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
 import { readRuled } from '../vendor/auditors.ts'
+import { LostSales } from '../vendor/lost-sales.ts'
 import type { Auditor } from './auditor.ts'
 import { DoubtedApprovals } from './doubted-approvals.ts'
 
@@ -21,7 +22,7 @@ let auditor: Auditor
 let kiosk: ServedTill
 let payment: Digest
 
-// The first bank pays the kiosk 8 for a sale, which is in no block yet.
+// The first bank pays the kiosk 8 for two sales, which are in no block yet. The share of the second is rounded up from 0.8.
 beforeEach(async () => {
   world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100 } })
   second = await world.addBank('bank-2')
@@ -32,7 +33,8 @@ beforeEach(async () => {
   await wallet.withdraw(10)
   await world.restartBank(keepCopy)
   kiosk = await world.till('kiosk', { bank: 'bank-2' })
-  payment = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 10n })).entry.digest
+  await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 9n })
+  payment = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 1n })).entry.digest
   await auditor.outbox.settled()
   await kiosk.stop()
 })
@@ -50,15 +52,16 @@ function hideBank(): () => void {
   return () => world.address('bank', url)
 }
 
-/** The auditor recovers at the second bank, and the kiosk brings its sale back. */
+/** The auditor recovers at the second bank, and the kiosk brings its sales back. */
 async function recover(key: 'same' | 'new'): Promise<void> {
   auditor = await world.restartAuditor(async store => {
     wipe(store)
     move()
     if (key === 'new') await rekey(world, auditor.home)
   }, true)
+  const bring = vi.spyOn(LostSales.prototype, 'bring')
   const { stop } = await world.openTill(kiosk.till.home.dir)
-  await eventually(() => expect(auditor.context.store.payments.presented(payment)).toBeDefined(), 10_000)
+  await eventually(() => expect(bring).toHaveResolved(), 10_000)
   await stop()
 }
 
@@ -100,7 +103,7 @@ it('pays at its present bank if the former one says that it has not', async () =
   await auditor.outbox.close()
   await world.restartBank(restoreCopy)
   await recover('new')
-  await expectSettled([0n, 8n])
+  await expectSettled([0n, 7n])
 })
 
 it('asks the former bank before it pays a doubted approval', async () => {
@@ -109,7 +112,8 @@ it('asks the former bank before it pays a doubted approval', async () => {
   await recover('new')
   await expect(auditor.frozen.rule(payment, 'pay')).rejects.toMatchObject({ code: 'unreachable' })
   bringBack()
-  expect(await auditor.frozen.rule(payment, 'pay')).toBe('paid_already')
+  for (const row of await auditor.frozen.list())
+    expect(await auditor.frozen.rule(row.payment, 'pay')).toBe('paid_already')
   await expectSettled([8n, 0n])
 })
 

@@ -9,7 +9,7 @@ import type { DoubtedApprovals } from './doubted-approvals.ts'
 import type { BlockOf, DoubtedApproval, Settlement } from './money-store.ts'
 import type { Outbox } from './outbox.ts'
 import type { Paid } from './paid-transfers.ts'
-import { exactShareOf, wholeShareOf } from './settlement.ts'
+import { isRoundedShare, wholeShareOf } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import { bookedOf, signedOf, transactionsOf } from './store.ts'
 
@@ -164,9 +164,8 @@ export class FrozenTransfers {
 
 /** Returns whether a transfer gives a vendor its share of a payment, rounded up or down. Any other may be a thief's. */
 function isShare({ statement }: Paid, sale: Settlement | DoubtedApproval, withholdingBp: number): boolean {
-  const excess = statement.amount * 10_000n - exactShareOf(sale.worth, withholdingBp)
   const isVendors = [sale.vendor, ...(sale.replacedKeys ?? [])].includes(toHex(statement.payee))
-  return isVendors && statement.amount > 0n && -10_000n < excess && excess < 10_000n
+  return isVendors && statement.amount > 0n && isRoundedShare(statement.amount, sale.worth, withholdingBp)
 }
 
 const notFrozen = (payment: Digest): MupibError =>

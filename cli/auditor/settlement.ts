@@ -63,3 +63,9 @@ export function blockBooks(settled: readonly DecidedPayment[]): BlockBooks {
 /** Returns the whole minor units of a payment's worth that are its vendor's. `settlePayment` never transfers less. */
 export const wholeShareOf = (worth: bigint, withholdingBp: number): bigint =>
   exactShareOf(worth, withholdingBp) / 10_000n
+
+/** Returns whether an amount is a vendor's share of a payment, rounded up or down. Both are in minor units. */
+export function isRoundedShare(amount: bigint, worth: bigint, withholdingBp: number): boolean {
+  const excess = amount * 10_000n - exactShareOf(worth, withholdingBp)
+  return -10_000n < excess && excess < 10_000n
+}

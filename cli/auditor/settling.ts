@@ -17,6 +17,7 @@ import {
   type DecidedPayment,
   emptyTotals,
   exactShareOf,
+  isRoundedShare,
   settlePayment,
   type VendorTotals,
   wholeShareOf,
@@ -51,8 +52,8 @@ interface RestoredPayment {
   readonly replacedKeys?: Settlement['replacedKeys']
   readonly worth: bigint
   readonly transfer?: SignedStatement<Transfer> | undefined
-  /** Where the vendor may have been paid already. A new transfer goes there, because a bank pays once for a payment. */
-  readonly perhapsPaid?: Pick<Transfer, 'bank' | 'payee'> | undefined
+  /** A transfer that its bank may have paid. A new one goes to the same bank, which pays once for a payment. */
+  readonly perhapsPaid?: Transfer | undefined
   /** True if the bank has carried out the transfer. */
   readonly isPaid?: boolean
   readonly shownUnder?: Settlement['shownUnder']
@@ -97,10 +98,7 @@ export class Settling {
     const { payload, vendor = '', vendorName = '', worth, transfer: shown, isPaid = false } = restored
     const { withholdingBp } = this.#context.home.own
     const before = this.#settlement(payload)
-    const whole = wholeShareOf(worth, withholdingBp)
-    const isOwed = vendor !== '' && whole > 0n
-    const transfer =
-      before?.transfer ?? shown ?? (isOwed ? this.#sign(payload, vendor, whole, restored.perhapsPaid) : undefined)
+    const transfer = before?.transfer ?? shown ?? this.#signAgain(restored)
     const amount = transfer?.statement.amount ?? 0n
     const payee = transfer ? toHex(transfer.statement.payee) : vendor
     const isNew = transfer !== undefined && before?.transfer === undefined
@@ -116,6 +114,15 @@ export class Settling {
     const paid =
       isNew && isPaid ? [this.#context.money.putTransferred(payload, transfer.statement.bank, Date.now())] : []
     return { operations: [...operations, ...paid], done }
+  }
+
+  /** Signs a transfer in place of a lost one, unless its vendor is not known yet or gets nothing. */
+  #signAgain({ payload, vendor, worth, perhapsPaid }: RestoredPayment): Settlement['transfer'] {
+    const { withholdingBp } = this.#context.home.own
+    const isFair = perhapsPaid && isRoundedShare(perhapsPaid.amount, worth, withholdingBp)
+    const amount = isFair ? perhapsPaid.amount : wholeShareOf(worth, withholdingBp)
+    if (!vendor || amount === 0n) return undefined
+    return this.#sign(payload, perhapsPaid ? toHex(perhapsPaid.payee) : vendor, amount, perhapsPaid?.bank)
   }
 
   /** Orders a frozen transfer again, as one that the auditor stands by. */
@@ -172,12 +179,11 @@ export class Settling {
     payload: Digest,
     vendor: string,
     amount: bigint,
-    to?: RestoredPayment['perhapsPaid'],
+    bank = this.#context.home.own.bank,
   ): SignedStatement<Transfer> {
-    const { network, fingerprint: signer, key, own } = this.#context.home
+    const { network, fingerprint: signer, key } = this.#context.home
     const heading = { network, signer, payload, time: Date.now() }
-    const { bank, payee } = to ?? { bank: own.bank, payee: bytesOfHex(vendor) }
-    return signStatement({ kind: 'transfer', ...heading, bank, payee, amount }, key)
+    return signStatement({ kind: 'transfer', ...heading, bank, payee: bytesOfHex(vendor), amount }, key)
   }
 
   /** Stores a settlement, with the vendor's totals if they change. If it is open, orders its transfer. */
