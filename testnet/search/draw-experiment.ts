@@ -11,10 +11,12 @@ import { inSlowMotion, slowMotionFrom } from './slow-motion.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
 import { tightLimitsFrom } from './tight-limits.ts'
 import {
+  banksLeftFrom,
   bankTheftsFrom,
   impostorsFrom,
   keyAndStoreFrom,
   once,
+  withBankLeft,
   withBankTheft,
   withImpostor,
   withKeyAndStoreLost,
@@ -99,6 +101,7 @@ export function drawExperiment(seed: number): Manifest {
   if (seed >= bankTheftsFrom) return withBankTheft(seed, manifest)
   if (seed >= feignedLagFrom) return withFeignedLag(seed, manifest, heavy)
   if (seed >= spentBudgetsFrom) return withSpentBudgets(seed, manifest)
+  if (seed >= banksLeftFrom) return withBankLeft(seed, manifest)
   if (seed >= keyAndStoreFrom) return withKeyAndStoreLost(seed, manifest)
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
   return withOtherLoad(seed, withClientLinks(seed, withTwists(seed, { ...manifest, faults })))

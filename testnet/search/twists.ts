@@ -164,6 +164,44 @@ export function withKeyAndStoreLost(seed: number, plain: Manifest): Manifest {
   return { ...rekeyed, load: { ...rekeyed.load, probes: 1 }, faults: [...rekeyed.faults, loss] }
 }
 
+/** From this seed on, schedules have `withBankLeft` in place of the twists. */
+export const banksLeftFrom = 5_500_000
+
+/** An auditor moves to another bank, and then loses its store, mostly with its key and while the former bank is away. */
+export function withBankLeft(seed: number, plain: Manifest): Manifest {
+  if (isSlowRun(plain)) return plain
+  const random = new Random(seed).fork(100)
+  const { network, load, phases } = plain
+  const others = plain.faults.filter(fault => !partyHitBy(fault) && fault.action !== 'oldWallet')
+  // a till that has missed an answer during the move, and not asked again yet, would be paid twice
+  const at = phases.faults + pauses.capMs
+  const rekeying = (['revoke', 'admit'] as const).map((action): Fault => ({ ...once, at, action, member: 'auditor' }))
+  const absence: Fault = { ...once, at, action: 'kill', nodes: ['bank'] }
+  const faults: Fault[] = [
+    ...onceEach(others, phases.faults),
+    { ...once, at: 0, action: 'changeBank', party: 'auditor' },
+    ...(random.chance(0.7) ? [absence] : []),
+    ...(random.chance(0.7) ? rekeying : []),
+    // so would one whose payment is pending in an old copy (docs/decisions/lost-stores.md)
+    { ...once, at: at + 1_000, lasts: 300, action: 'wipe', nodes: ['auditor'], rejoin: true },
+  ]
+  return withTimeToRecover({
+    ...plain,
+    network: { ...network, banks: 2 },
+    load: { ...load, probes: 1 },
+    phases: { ...phases, warmUp: 1_500, faults: at + 5_000 },
+    faults,
+  })
+}
+
+/** Has faults happen only once, and end within so many milliseconds, so that they do not hold up a recovery after that. */
+const onceEach = (faults: readonly Fault[], withinMs: number): Fault[] =>
+  faults.flatMap(fault =>
+    stretchesOf([fault], withinMs)
+      .slice(0, 1)
+      .map(({ from, to }) => ({ ...fault, lasts: to - from || undefined, every: undefined })),
+  )
+
 /** From this seed on, schedules have `withBankTheft` in place of the twists. */
 export const bankTheftsFrom = 8_500_000
 
@@ -183,13 +221,7 @@ export function withBankTheft(seed: number, plain: Manifest): Manifest {
     [{ ...theft, at: end + 2_500, lasts: 700, tricks: ['channel'] }],
   ])
   const faultsMs = Math.max(plain.phases.faults, ...more.map(({ at, lasts = 0 }) => at + lasts))
-  // the others happen once and end in time, or they would hold up the first recovery
-  const ended = robbed.faults.flatMap(fault =>
-    stretchesOf([fault], plain.phases.faults)
-      .slice(0, 1)
-      .map(({ from, to }) => ({ ...fault, lasts: to - from || undefined, every: undefined })),
-  )
-  const faults = faultsMs > plain.phases.faults ? ended : robbed.faults
+  const faults = faultsMs > plain.phases.faults ? onceEach(robbed.faults, plain.phases.faults) : robbed.faults
   return { ...robbed, phases: { ...robbed.phases, faults: faultsMs }, faults: [...faults, ...more] }
 }
 

@@ -237,4 +237,9 @@ export const formerBugs: readonly PlantedBug[] = [
     'an auditor that has lost key and store does not tell its operator whom it may owe',
     change('cli/auditor/lost-payments.ts', '...(isDoubted ?', '...(isDoubted && !BUG ?'),
   ),
+  bug(
+    'former-bank-forgotten',
+    'an auditor that has lost key and store pays again what a former bank has paid',
+    change('cli/auditor/lost-payments.ts', 'store.isUnasked(bank) ?', 'store.isUnasked(bank) && !BUG ?'),
+  ),
 ]
