@@ -158,7 +158,7 @@ function addRedeemEnded(bank: Command): void {
           output.progress(`read ${reached} of ${height} blocks of the ledger`)
           after = reached
         }
-        output.result(paid, () => pairs(Object.entries(paid)))
+        output.result(paid, () => (paid.blocks > 0 ? pairs(Object.entries(paid)) : 'nothing was left to pay'))
       }),
     )
 }

@@ -282,7 +282,7 @@ const unorderedText = (count: number): string =>
 
 const leftText = (left: LeftAtBank): string =>
   'tokens' in left
-    ? `\ntokens that your account at ${left.bank} has paid for and this wallet lacks: ${left.tokens}. Name that bank in config.json, and repeat this before they expire`
+    ? `\ntokens that your account at "${left.bank}" has paid for and this wallet lacks: ${left.tokens}. Name that bank in config.json, and repeat this before they expire`
     : `\n${left.bank} has not told whether tokens are left there: ${left.problem.message}`
 
 function addReading(user: Command): void {
