@@ -3,8 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import type { SigningKey } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
-import { signRecord, unnumbered } from '../../proto/records.ts'
-import { createTestChannel, type TestChannel } from '../../proto/testing/channel.ts'
+import { createTestChannel, openingOf, type TestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
 import { identityOf } from '../shared/actor-home.ts'
@@ -44,9 +43,7 @@ async function doubted(): Promise<BooksJson['doubtedChannels']> {
 function thiefOpens(client: SigningKey, vendor = shop, openBy = Date.now() + 60_000): TestChannel {
   const [{ ledger }, { network, fingerprint: signer, key }] = [world.net, world.bank.home]
   const opened = createTestChannel({ client, vendor, bank: key }, { network, bank: signer, openBy })
-  const { terms, signatures } = opened
-  const heading = { network, signer, ...unnumbered, nonce: 0 }
-  ledger.take(signRecord({ kind: 'channelOpen', ...heading, terms, signatures }, key).bytes)
+  ledger.take(openingOf(opened, key))
   return opened
 }
 

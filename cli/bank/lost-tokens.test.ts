@@ -10,8 +10,8 @@ import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import { createAmount } from '../../proto/money.ts'
-import { decodeRecord, type Return, signRecord, unnumbered } from '../../proto/records.ts'
-import { createTestChannel, type TestChannel } from '../../proto/testing/channel.ts'
+import { decodeRecord, type Return, signRecord } from '../../proto/records.ts'
+import { createTestChannel, openingOf, type TestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { ChannelStore } from '../channel/escrow/store.ts'
 import { writeKeyFile } from '../shared/files.ts'
@@ -98,14 +98,13 @@ it('also for a channel between two keys of one user, which only a thief of the b
   await bank.openAccount(next.certificate)
   await bank.close()
   const [network, signer] = [net.ledger.network, bank.home.fingerprint]
-  const { channel, terms, signatures, byVendor } = createTestChannel(
+  const opened = createTestChannel(
     { client: alice, vendor: next.key, bank: keyOf('bank') },
     { network, bank: signer, openBy: Date.now() + 60_000 },
   )
-  const heading = { network, signer, ...unnumbered, nonce: 0 }
-  net.ledger.take(signRecord({ kind: 'channelOpen', ...heading, terms, signatures }, keyOf('bank')).bytes)
+  net.ledger.take(openingOf(opened, keyOf('bank')))
   await restart(store)
-  await bank.channels.close(channel, byVendor(2))
+  await bank.channels.close(opened.channel, opened.byVendor(2))
   expect([balance(next.key), await faults()]).toEqual([30n, []])
 })
 

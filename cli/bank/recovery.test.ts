@@ -6,8 +6,7 @@ import { createTestNetwork, type TestNetwork } from '../../node/testing/client.t
 import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
-import { signRecord, unnumbered } from '../../proto/records.ts'
-import { createTestChannel, type TestChannel } from '../../proto/testing/channel.ts'
+import { createTestChannel, openingOf, type TestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decideBlock, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/homes.ts'
@@ -44,11 +43,9 @@ const agree = (client = alice): TestChannel =>
   )
 
 /** Makes an auditor submit an opening that the bank has signed. */
-function carryElsewhere({ terms, signatures }: TestChannel): void {
-  const { genesis, network } = net.ledger
-  const signer = genesis.members.find(({ role }) => role === 'auditor')!.certificate.fingerprint
-  const heading = { network, signer, ...unnumbered, nonce: 0 }
-  net.ledger.take(signRecord({ kind: 'channelOpen', ...heading, terms, signatures }, keyOf('auditor')).bytes)
+function carryElsewhere(channel: TestChannel): void {
+  const signer = net.genesis.members.find(({ role }) => role === 'auditor')!.certificate.fingerprint
+  net.ledger.take(openingOf(channel, keyOf('auditor'), signer))
 }
 
 const balance = (of: typeof alice): bigint => bank.account(toHex(of.publicKey)).balance

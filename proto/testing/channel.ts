@@ -14,6 +14,7 @@ import {
 import { type Digest, sha256Hex } from '../hash.ts'
 import type { SigningKey } from '../keys.ts'
 import { limits } from '../limits.ts'
+import { signRecord, unnumbered } from '../records.ts'
 import { type ChannelStatus, channelStates, settledBy } from '../verdict.ts'
 import { amount, arbitraryBytes, arbitraryDigest, safe } from './arbitrary.ts'
 
@@ -95,6 +96,11 @@ export function createTestChannel(
     byClient: index => ({ form: 'client', index, client: signClose(channel, 'client', index, client) }),
   }
 }
+
+/** Returns the bytes of the record by which a member submits a channel's opening. */
+export const openingOf = ({ terms, signatures }: TestChannel, key: SigningKey, signer = terms.bank): Uint8Array =>
+  signRecord({ kind: 'channelOpen', network: terms.network, signer, ...unnumbered, nonce: 0, terms, signatures }, key)
+    .bytes
 
 /** Terms that are well-formed, but need not make sense. */
 export const arbitraryTerms: fc.Arbitrary<ChannelTerms> = fc

@@ -4,8 +4,7 @@ import { expect, it } from 'vitest'
 import { createMemoryDatabase } from '../../../node/storage/memory-database.ts'
 import { TestLedger } from '../../../node/testing/client.ts'
 import { toHex } from '../../../proto/bytes.ts'
-import { signRecord, unnumbered } from '../../../proto/records.ts'
-import { createTestChannel } from '../../../proto/testing/channel.ts'
+import { createTestChannel, openingOf } from '../../../proto/testing/channel.ts'
 import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import { userKey } from '../../testing/homes.ts'
 import { ChannelNews } from './news.ts'
@@ -24,10 +23,7 @@ async function createNews() {
   const agree = () =>
     createTestChannel({ client, vendor, bank }, { network, bank: member, openBy: Date.now() + 60_000 })
   // one answer for all of them, because its content is checked elsewhere
-  const heading = { network, signer: member, ...unnumbered }
-  const { terms, signatures } = agree()
-  const body = { kind: 'channelOpen', ...heading, nonce: 0, terms, signatures } as const
-  const answer = ledger.answers.get(ledger.take(signRecord(body, bank).bytes))!
+  const answer = ledger.answers.get(ledger.take(openingOf(agree(), bank)))!
   const opened = (): { channel: string; put(place: Place): Promise<void> } => {
     const { channel, terms, signatures } = agree()
     const status = {
