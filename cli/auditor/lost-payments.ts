@@ -176,7 +176,7 @@ export class LostPayments {
     if (!signed || !certifiedKeys(vendor).includes(toHex(signed.statement.payee))) return {}
     const { signer, bank } = signed.statement
     return {
-      transfer: home.members.isRetired(signer, Date.now()) ? undefined : signed,
+      transfer: home.members.stillBinds(signer, Date.now()) ? signed : undefined,
       perhapsPaid: store.isUnasked(bank) ? signed.statement : undefined,
     }
   }

@@ -74,7 +74,7 @@ export function readAuditorStatement<K extends 'authorization' | 'transfer'>(
   const signed = statementFromJson(kind, value)
   const { signer }: Statement = signed.statement
   const certificate = members.certificateOf('auditor', auditor, signer)
-  if (toldBy === 'another' && (members.isDead(signer) || members.isRetired(signer, Date.now())))
+  if (toldBy === 'another' && !members.stillBinds(signer, Date.now()))
     throw new MupibError('certificate_dead', `an ${kind} under a revoked or expired certificate of ${auditor}`, {
       field: kind,
     })

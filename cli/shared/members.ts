@@ -139,6 +139,11 @@ export class Members {
     )
   }
 
+  /** Returns whether what a certificate has signed counts when somebody other than its owner shows it. */
+  stillBinds(fingerprint: Digest, now: number): boolean {
+    return !this.isDead(fingerprint) && !this.isRetired(fingerprint, now)
+  }
+
   /** Returns how many certificates of a member were revoked. */
   revokedCount(name: string): number {
     return this.#members.get(name)?.certificates.filter(({ fingerprint }) => this.isRevoked(fingerprint)).length ?? 0
