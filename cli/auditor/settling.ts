@@ -216,26 +216,28 @@ export class Settling {
 
   /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. `lost` is for a lost store's. */
   book(decided: DecidedBlock, lost?: { readonly mayBeThiefs: boolean }): Change {
-    const { home, money } = this.#context
-    const redemptions = this.#redemptionsOf(decided)
-    // a bank is removed after everybody has settled with it, and cannot confirm that again
-    const past = redemptions.filter(({ bank }) => lost && home.members.hasEnded('bank', bank))
-    const due = redemptions
-      .filter(one => !past.includes(one))
-      .map(one => [this.#sender.next('redemption'), one] as const)
-    for (const [, { bank, amount }] of due) this.#banks.add(bank, amount)
+    const redemptions = this.#redemptionsOf(decided).map(redemption => this.#redeem(redemption, lost !== undefined))
     // a thief can make up tokens in any bank's name for which nobody is charged
     const books = [...(lost?.mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
     for (const { payload } of decided.transactions) this.#recent.delete(payload)
     return {
-      operations: [
-        ...books,
-        ...past.flatMap(redemption => money.putRedeemed(redemption, Date.now())),
-        ...due.map(([number, redemption]) => money.putOpenRedemption(number, redemption)),
-      ],
+      operations: [...books, ...redemptions.flatMap(({ operations }) => operations)],
       done: () => {
-        for (const [number, redemption] of due) this.#sender.addRedemption(number, redemption)
+        for (const { done } of redemptions) done?.()
       },
+    }
+  }
+
+  #redeem(redemption: OpenRedemption, isOfLostStore: boolean): Change {
+    const { home, money } = this.#context
+    // a bank is removed after everybody has settled with it, and cannot confirm that again
+    if (isOfLostStore && home.members.hasEnded('bank', redemption.bank))
+      return { operations: money.putRedeemed(redemption, Date.now()) }
+    this.#banks.add(redemption.bank, redemption.amount)
+    const number = this.#sender.next('redemption')
+    return {
+      operations: [money.putOpenRedemption(number, redemption)],
+      done: () => this.#sender.addRedemption(number, redemption),
     }
   }
 

@@ -127,11 +127,7 @@ export const auditorBugs: readonly PlantedBug[] = [
   bugInDeath(
     'redemption-not-kept',
     'an auditor that stops forgets what banks owe it',
-    change(
-      settling,
-      '        ...due.map(([number, redemption]) =>',
-      '        ...(due.length > 0 && BUG ? [] : due).map(([number, redemption]) =>',
-    ),
+    change(settling, 'operations: [money.putOpenRedemption(', 'operations: BUG ? [] : [money.putOpenRedemption('),
   ),
   bug(
     'invalid-token-redeemed',
