@@ -264,12 +264,13 @@ function addRecover(user: Command): void {
           ...(problem ? { problem: problem.toJSON() } : {}),
         }
         const trouble = problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''
-        const notes = [trouble, unorderedText(unordered), ...left.map(leftText), moneyAtFormerBank(wallet)]
+        const heldElsewhere = moneyAtFormerBank(wallet)
+        const notes = [trouble, unorderedText(unordered), ...left.map(leftText), heldElsewhere]
         output.result(result, () => outcomeTable(rows, 'nothing is open') + notes.join(''))
         const { isShortReturn } = await entriesModule()
         const hasFailed = ({ entry, problem }: Outcome) =>
           entry.kind === 'payment' ? holdsMoney(entry) : problem || (entry.kind === 'return' && isShortReturn(entry))
-        const isMoneyLeft = unordered > 0 || left.some(at => 'tokens' in at) || moneyAtFormerBank(wallet) !== ''
+        const isMoneyLeft = unordered > 0 || left.some(at => 'tokens' in at) || heldElsewhere !== ''
         if (problem || isMoneyLeft || outcomes.some(hasFailed)) process.exitCode = exitCodes.refused
       }),
     )

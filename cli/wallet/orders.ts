@@ -157,6 +157,8 @@ export class Orders {
   /** Asks the other banks that have issued tokens to this wallet for any that it lacks. Their word changes nothing here (U8). */
   async leftAtFormerBanks(): Promise<LeftAtBank[]> {
     const { members, own } = this.#home
+    // finding the issuers reads a row for every withdrawal
+    if (members.all('bank').length === 1) return []
     const names = new Set((await this.#issuers()).flatMap(issuer => members.bankOf(issuer)?.name ?? []))
     const former = [...names].filter(bank => bank !== own.bank && !members.hasEnded('bank', bank))
     const leftAt = async (bank: string): Promise<LeftAtBank[]> => {
