@@ -8,7 +8,7 @@ import { toHex } from '../proto/bytes.ts'
 import { openChannel, payChannel } from './channel/operations.ts'
 import { serviceNamed } from './shared/services.ts'
 import { openAccount } from './testing/bank.ts'
-import { userKey, writeHome } from './testing/homes.ts'
+import { userKey, wipe, writeHome } from './testing/homes.ts'
 import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 
 let world: PartyWorld
@@ -92,7 +92,7 @@ it('an auditor that recovers keeps the terms that it has signed for a user', asy
   onTestFinished(() => clearInterval(idle))
   const recovered = await world.restartAuditor(store => {
     configure({ trust: { w0: 500 } })
-    fs.rmSync(store, { recursive: true })
+    wipe(store)
   }, true)
   expect(recovered.book.trustState(toHex(wallet.home.key.publicKey)).blockSize).toBe(5)
 })

@@ -1,7 +1,6 @@
 // Somebody without a key stands between a caller and a service, answers for the service, and lets the request through
 // all the same. No such answer may count as a refusal.
 import { once } from 'node:events'
-import { rmSync } from 'node:fs'
 import * as http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
@@ -12,7 +11,7 @@ import { keyOf } from '../proto/testing/fixtures.ts'
 import { openChannel, showChannels } from './channel/operations.ts'
 import { certificateToText } from './shared/identity.ts'
 import { openAccount, revoke } from './testing/bank.ts'
-import { keepCopy, restoreCopy } from './testing/homes.ts'
+import { keepCopy, restoreCopy, wipe } from './testing/homes.ts'
 import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 
 let world: PartyWorld
@@ -106,7 +105,7 @@ it.each<[string, Forge]>([
 })
 
 it.each([
-  ['has recovered', (store: string) => rmSync(store, { recursive: true }), true],
+  ['has recovered', wipe, true],
   ['is an old copy', restoreCopy, false],
 ])('an auditor that %s does not decline an approved payment for a recorded request', async (_, lose, recover) => {
   await world.auditor(100)

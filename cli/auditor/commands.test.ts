@@ -1,9 +1,9 @@
-import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { partsOf } from '../shared/parts.ts'
 import { writeRunFile } from '../shared/run-file.ts'
 import { AuditorWorld } from '../testing/auditor.ts'
+import { wipe } from '../testing/homes.ts'
 import { run } from '../testing/in-process.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { mupib } from '../testing/programs.ts'
@@ -74,7 +74,7 @@ it.for([
   if (what === 'the ledger refuses a block') world.net.ledger.passTo(certificate.facts.notAfter + 1)
   else {
     await auditor.flush()
-    await world.restartBank(store => fs.rmSync(store, { recursive: true }), true)
+    await world.restartBank(wipe, true)
   }
   const http = await world.serveAuditor(auditor)
   writeRunFile(path.join(dir, 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })

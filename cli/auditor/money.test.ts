@@ -19,7 +19,7 @@ import { createServer } from '../shared/server.ts'
 import { auditBooks } from '../testing/audit.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { admit, endMember, identify, openAccount, revoke } from '../testing/bank.ts'
-import { altered, keepCopy, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
+import { altered, keepCopy, restoreCopy, weighNextRefusal, wipe } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { Auditor } from './auditor.ts'
@@ -272,7 +272,7 @@ describe('money', () => {
     const account = balance(auditor.home.key.publicKey)
     expect(balance(world.vendor.key.publicKey)).toBe(4n)
     await world.restartBank(() => {
-      fs.rmSync(store, { recursive: true })
+      wipe(store)
       fs.renameSync(`${store}.copy`, store)
     })
     expect(balance(world.vendor.key.publicKey)).toBe(0n)
@@ -305,7 +305,7 @@ describe('money', () => {
     await auditor.outbox.settled()
     expect(balance(world.vendor.key.publicKey)).toBe(2n)
     await world.restartBank(store => {
-      fs.rmSync(store, { recursive: true })
+      wipe(store)
       fs.renameSync(`${store}.copy`, store)
     })
     await auditor.flush()
@@ -326,7 +326,7 @@ describe('money', () => {
     await auditor.flush()
     const paid = balance(auditor.home.key.publicKey)
     await world.restartBank(store => {
-      fs.rmSync(store, { recursive: true })
+      wipe(store)
       fs.renameSync(`${store}.copy`, store)
     })
     await auditor.flush()

@@ -1,3 +1,4 @@
+// An auditor whose store lacks payments and no blocks, so that only a bank or a till can tell.
 import { afterEach, beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'

@@ -1,5 +1,4 @@
 // `bank serve --recover`: the ledger knows channels and tokens that the old copy of the store lacks.
-import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
@@ -9,7 +8,7 @@ import { createAmount } from '../../proto/money.ts'
 import { createTestChannel, openingOf, type TestChannel } from '../../proto/testing/channel.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { decideBlock, openAccount } from '../testing/bank.ts'
-import { keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/homes.ts'
+import { keepCopy, payWith, restoreCopy, returnWith, userKey, wipe, writeHome } from '../testing/homes.ts'
 import { Bank } from './bank.ts'
 import { Channels } from './channels.ts'
 import { openBankHome } from './home.ts'
@@ -212,7 +211,7 @@ it('writes however many channels the ledger reports at once', async () => {
 it('goes on from nothing but the ledger, and hears again who its customers are', async () => {
   const before = await bank.publications()
   await bank.close()
-  fs.rmSync(path.join(folder, 'store'), { recursive: true })
+  wipe(path.join(folder, 'store'))
   await open(true)
   expect(await bank.publications()).toHaveLength(before.length)
   // even if they come when all tokens have expired

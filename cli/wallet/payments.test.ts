@@ -14,7 +14,7 @@ import type { Auditor } from '../auditor/auditor.ts'
 import { CertificateChecks } from '../shared/identity.ts'
 import { atMost } from '../shared/timers.ts'
 import { openAccount } from '../testing/bank.ts'
-import { restoreCopy, userKey } from '../testing/homes.ts'
+import { restoreCopy, userKey, wipe } from '../testing/homes.ts'
 import { loseReplies } from '../testing/lost-replies.ts'
 import { PartyWorld } from '../testing/party-world.ts'
 import { dyingAt, kept } from '../testing/stores.ts'
@@ -260,7 +260,7 @@ describe('a payment at the real auditor', () => {
     losing.mockRestore()
     // the second time, the auditor repeats its approval
     for (const _ of [1, 2]) expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'claim' } }])
-    await world.restartAuditor(store => fs.rmSync(store, { recursive: true }), true)
+    await world.restartAuditor(wipe, true)
     const { till } = await world.till('kiosk')
     await eventually(() => expect(till.sale(digest).reason).toBe('store_lost'), 10_000)
     expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'declined' } }])
