@@ -631,6 +631,8 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     const transfers = [statementToJson(transfer)]
     server.get('/transfers', { config: { access: ['auditor'] } }, async () => ({ transfers }))
     await world.serve('silver', server)
+    await expect(world.auditorAt(first.home, createMemoryDatabase(), true)).rejects.toThrow('silver repeats')
+    world.without.push('silver')
     const second = await world.auditorAt(first.home, createMemoryDatabase(), true)
     opened.push(second)
     expect(second.context.money.settlement(digest)).toMatchObject({ transfer: { statement: { bank: 'bank' } } })

@@ -38,6 +38,8 @@ export interface AuditorOptions {
   readonly log?: PartyLog
   /** Continues from the ledger although the store is an old copy, or empty. */
   readonly recover?: boolean
+  /** Banks that a recovery does not ask whom they have paid. */
+  readonly without?: readonly string[]
   /** Throws `unreachable` unless the validators answer within so many milliseconds. By default waits for ever. */
   readonly reachMs?: number
 }
@@ -85,7 +87,8 @@ export class Auditor {
    * resubmits what awaits its verdict. Throws `store_behind` for an old copy of a store, and whatever opening store
    * and client throws.
    */
-  static async open({ home, database, log = () => {}, recover = false, reachMs }: AuditorOptions): Promise<Auditor> {
+  static async open(options: AuditorOptions): Promise<Auditor> {
+    const { home, database, log = () => {}, recover = false, without = [], reachMs } = options
     const opened = database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
     const context = new Context(home, opened, log)
     let client: LedgerClient | undefined
@@ -94,17 +97,17 @@ export class Auditor {
       client = await connectMember(home, log)
       await (reachMs === undefined ? client.ready() : reachLedger(client, reachMs))
       auditor = new Auditor(await openParts(context, client, opened, recover))
-      await auditor.#resume(recover)
+      await auditor.#resume(recover, without)
       return auditor
     } catch (error) {
       return abandon(error, ...(auditor ? [auditor] : [client, context.store]))
     }
   }
 
-  async #resume(recover: boolean): Promise<void> {
+  async #resume(recover: boolean, without: readonly string[]): Promise<void> {
     const { context, client, book, queues, outbox, channels } = this.#parts
     await book.catchUp()
-    await (recover ? takeUpLost(context, client, this.#parts) : this.storeCheck.run())
+    await (recover ? takeUpLost(context, client, this.#parts, without) : this.storeCheck.run())
     await queues.load()
     await this.#parts.doubted.load()
     book.onChange((user, isLost) => (isLost ? queues.noteLost(user) : queues.noteTrust(user)))

@@ -15,10 +15,15 @@ export function addAuditorCommands(program: Command): void {
     .command('serve')
     .description('run the auditor until Ctrl-C')
     .option('--recover', 'go on from the ledger if the store is an old copy, or lost')
-    .examples('mupib auditor serve --dir .mupib', 'mupib auditor serve --dir .mupib --recover')
-    .does(async (output, { recover = false }: { recover?: boolean }) => {
+    .option('--without <banks...>', 'recover without asking these banks; a transfer that they may have paid is frozen')
+    .examples(
+      'mupib auditor serve --dir .mupib',
+      'mupib auditor serve --dir .mupib --recover',
+      'mupib auditor serve --recover --without bank-2',
+    )
+    .does(async (output, { recover = false, without = [] }: { recover?: boolean; without?: string[] }) => {
       const { serveAuditor } = await import('./serve.ts')
-      await serveAuditor(output, recover)
+      await serveAuditor(output, recover, without)
     })
   addSubmit(auditor)
   addTrust(auditor)

@@ -20,6 +20,7 @@ beforeAll(async () => {
   const { certificate } = await identify(world.net, 'bank', 'gold', keyOf('gold'))
   gold = certificate.facts.fingerprint
   admit(world.net, certificate, 50n)
+  world.without.push('gold')
 }, 60_000)
 
 afterEach(async () => {

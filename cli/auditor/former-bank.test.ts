@@ -53,12 +53,16 @@ function hideBank(): () => void {
 }
 
 /** The auditor recovers at the second bank, and the kiosk brings its sales back. */
-async function recover(key: 'same' | 'new'): Promise<void> {
-  auditor = await world.restartAuditor(async store => {
-    wipe(store)
-    move()
-    if (key === 'new') await rekey(world, auditor.home)
-  }, true)
+async function recover(key: 'same' | 'new', ...without: string[]): Promise<void> {
+  auditor = await world.restartAuditor(
+    async store => {
+      wipe(store)
+      move()
+      if (key === 'new') await rekey(world, auditor.home)
+    },
+    true,
+    without,
+  )
   const bring = vi.spyOn(LostSales.prototype, 'bring')
   const { stop } = await world.openTill(kiosk.till.home.dir)
   await eventually(() => expect(bring).toHaveResolved(), 10_000)
@@ -90,10 +94,28 @@ it.for(['same', 'new'] as const)('repeats nothing of a bank that has ended, with
   await expectSettled([8n, 0n])
 })
 
+it('recovers only once every bank has told whom it has paid', async () => {
+  await auditor.flush()
+  const bringBack = hideBank()
+  await expect(recover('same')).rejects.toMatchObject({
+    code: 'unreachable',
+    hint: expect.stringMatching(/--without bank$/),
+  })
+  await expect(recover('same', 'bnak')).rejects.toMatchObject({ code: 'not_admitted' })
+  bringBack()
+  await recover('same')
+  await expectSettled([8n, 0n])
+})
+
+it('does not recover without its own bank', async () => {
+  hideBank()
+  await expect(world.restartAuditor(wipe, true, ['bank'])).rejects.toMatchObject({ hint: 'start the bank first' })
+})
+
 it('does not pay again what a bank that is away has paid under a revoked key', async () => {
   await auditor.flush()
   const bringBack = hideBank()
-  await recover('new')
+  await recover('new', 'bank')
   bringBack()
   await expectSettled([8n, 0n])
 })
@@ -109,7 +131,7 @@ it('pays at its present bank if the former one says that it has not', async () =
 it('asks the former bank before it pays a doubted approval', async () => {
   vi.spyOn(DoubtedApprovals.prototype, 'checkPayable').mockReturnValue()
   const bringBack = hideBank()
-  await recover('new')
+  await recover('new', 'bank')
   await expect(auditor.frozen.rule(payment, 'pay')).rejects.toMatchObject({ code: 'unreachable' })
   bringBack()
   for (const row of await auditor.frozen.list())

@@ -49,20 +49,32 @@ const isMissing = (context: Context, transfer: Transfer): boolean =>
 const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
   (own.bankLimits.get(members.bankOf(bank)?.name ?? '') ?? 0n) > 0n
 
-/** Takes up the own blocks and transfers that the store lacks. Throws if the auditor's bank does not answer. */
-export async function takeUpLost(context: Context, client: LedgerClient, parts: RecoveryParts): Promise<void> {
+/**
+ * Takes up the own blocks and transfers that the store lacks. Throws if a bank does not answer, unless it has ended or is
+ * named in `without`. The auditor's own bank must always answer.
+ */
+export async function takeUpLost(
+  context: Context,
+  client: LedgerClient,
+  parts: RecoveryParts,
+  without: readonly string[],
+): Promise<void> {
   const { store, money, home } = context
+  for (const bank of without) home.members.named('bank', bank)
   // the auditor may have had its account elsewhere before
   const banks = home.members.all('bank').map(({ name }) => name)
-  const told = await Promise.all(banks.map(bank => paidBefore(context, parts, bank)))
-  const unknown = told.flatMap(transfers => transfers ?? [])
+  const isLeftOut = (bank: string): boolean =>
+    bank !== home.own.bank && (without.includes(bank) || home.members.hasEnded('bank', bank))
+  const told = await Promise.all(banks.filter(bank => !isLeftOut(bank)).map(bank => paidBefore(context, parts, bank)))
+  const unknown = told.flat()
   const undecided = unknown.filter(({ statement }) => !store.payments.hasFinalAnswer(statement.payload))
   const paid: Paid = new Map(undecided.map(transfer => [transfer.statement.payload, transfer]))
   const lost = await store.lostBlocks()
   // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
   // outside any block; payments that it accepted may be dated slightly ahead
   const at = Date.now() + home.genesis.timing.driftMs
-  await context.write([{ operations: [store.putRecovery({ at, isComplete: false })] }])
+  const unasked = banks.map(bank => store.putUnasked(bank, isLeftOut(bank)))
+  await context.write([{ operations: [...unasked, store.putRecovery({ at, isComplete: false })] }])
   for (const block of [...openBlocksBefore(context, lost), ...lost])
     await context.write([await recoverBlock(context, client, parts, paid, block)])
   const elsewhere = [...paid.values()].filter(({ statement }) => !store.payments.authorization(statement.payload))
@@ -76,7 +88,6 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
     {
       operations: [
         ...strayRows,
-        ...banks.map((bank, index) => store.putUnasked(bank, !told[index])),
         store.putRecovery({ at, isComplete: true }),
         store.putUncheckedSince(undefined),
         store.putAwaitsSales(true),
@@ -88,12 +99,9 @@ export async function takeUpLost(context: Context, client: LedgerClient, parts: 
   context.log({ kind: 'recovered', blocks: lost.length, transfers: elsewhere.length })
 }
 
-/**
- * Returns the transfers that a bank has paid and the store lacks; undefined if it does not tell. For the present bank, that
- * throws `unreachable` and the like: the auditor would not know whom it has paid.
- */
+/** Returns the transfers that a bank has paid and the store lacks. Throws `unreachable` and the like. */
 async function paidBefore(context: Context, { checks }: RecoveryParts, bank: string) {
-  const { home, log } = context
+  const { home } = context
   try {
     const unknown: SignedStatement<Transfer>[] = []
     // an old copy knows most of them, and millions would not fit into memory
@@ -102,15 +110,16 @@ async function paidBefore(context: Context, { checks }: RecoveryParts, bank: str
     return unknown
   } catch (error) {
     const { code, message } = toMupibError(error)
-    if (bank === home.own.bank)
-      throw new MupibError(code, `${bank} does not say whom it has paid for this auditor: ${message}`, {
-        hint: home.members.hasEnded('bank', bank)
-          ? 'it was removed: name another in config.json'
-          : 'start the bank first',
-      })
-    log({ kind: 'bank_unasked', bank, code })
-    return undefined
+    throw new MupibError(code, `${bank} does not say whom it has paid for this auditor: ${message}`, {
+      hint: adviceOnSilent(home, bank),
+    })
   }
+}
+
+function adviceOnSilent({ own, members }: AuditorHome, bank: string): string {
+  if (bank !== own.bank)
+    return `start it first; or, if it has never been this auditor's bank or stays away, add --without ${bank}`
+  return members.hasEnded('bank', bank) ? 'it was removed: name another in config.json' : 'start the bank first'
 }
 
 /** Returns blocks that are undecided in an old copy although the ledger has later ones. */

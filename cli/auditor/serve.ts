@@ -1,19 +1,23 @@
 // `auditor serve`: runs the auditor as a separate process.
 import { shutDown } from '../../node/shut-down.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { peerIdOf } from '../../proto/peer-id.ts'
 import { identityOf } from '../shared/actor-home.ts'
 import type { Output } from '../shared/output.ts'
+import type { PartyLog } from '../shared/party-log.ts'
 import { openAuditorHome } from './home.ts'
 
 /** Runs the auditor until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
-export async function serveAuditor(output: Output, recover: boolean): Promise<void> {
+export async function serveAuditor(output: Output, recover: boolean, without: readonly string[]): Promise<void> {
+  if (without.length > 0 && !recover) throw new MupibError('usage', '--without needs --recover')
   const home = openAuditorHome(output.dir)
   const [{ askingLedger, serveParty }, { Auditor }, { createAuditorServer }, { auditorOperations }] = await Promise.all(
     [import('../shared/serve.ts'), import('./auditor.ts'), import('./service.ts'), import('./operations.ts')],
   )
   await serveParty(home, output, async log => {
     const { idleMs } = home.genesis.timing
-    const auditor = await askingLedger(output, log => Auditor.open({ home, recover, log }), { recover, idleMs, log })
+    const open = (log: PartyLog) => Auditor.open({ home, recover, without, log })
+    const auditor = await askingLedger(output, open, { recover, idleMs, log })
     const options = { identity: identityOf(home), checks: auditor.checks }
     return {
       title: 'the auditor',

@@ -528,9 +528,9 @@ it('keeps a declined payment in the books of a thief’s block if that has consu
 it('takes an unknown transfer of a revoked key for a loss only if its own bank has paid it', async () => {
   const world = await startWorld()
   const listed = vi.spyOn(await world.addBank('bank-2'), 'transfersOf')
-  listed.mockRejectedValue(new MupibError('rate_limited', 'later'))
   const store = kept(createMemoryDatabase())
   const robbed = await world.auditor({}, store)
+  listed.mockRejectedValue(new MupibError('rate_limited', 'later'))
   const user = await world.user(2)
   const { digest } = await world.buy(robbed, user, user.tokens)
   const { statement } = robbed.context.money.settlement(digest)!.transfer!

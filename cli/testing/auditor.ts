@@ -45,6 +45,8 @@ export interface PaymentParts {
 
 export class AuditorWorld extends BankWorld {
   readonly vendor: Identity
+  /** Banks that recovering auditors do not ask. */
+  readonly without: string[] = []
   #parties = 0
 
   private constructor(founded: Founded, vendor: Identity) {
@@ -80,7 +82,7 @@ export class AuditorWorld extends BankWorld {
 
   /** Opens the auditor of a home, which may have been closed before. */
   async auditorAt(home: AuditorHome, database?: Database, recover = false): Promise<Auditor> {
-    const auditor = await Auditor.open({ home, recover, ...(database ? { database } : {}) })
+    const auditor = await Auditor.open({ home, recover, without: this.without, ...(database ? { database } : {}) })
     auditor.failed.catch(() => {})
     // A recovery can end in the very millisecond up to which it takes payments for a lost store's, or in the one before.
     if (Date.now() <= auditor.context.store.recoveredAt()) await pause(3)

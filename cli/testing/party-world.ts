@@ -205,9 +205,9 @@ export class PartyWorld extends BankWorld {
     return auditor
   }
 
-  async #serveAuditor(folder: string, recover: boolean): Promise<Auditor> {
+  async #serveAuditor(folder: string, recover: boolean, without: string[] = []): Promise<Auditor> {
     const home = openAuditorHome(folder)
-    const auditor = await Auditor.open({ home, recover })
+    const auditor = await Auditor.open({ home, recover, without })
     const options = { identity: identityOf(home), checks: auditor.checks }
     const server = createAuditorServer(auditor, await auditorOperations(auditor), options)
     this.#auditors.set(home.name, { auditor, server })
@@ -216,12 +216,12 @@ export class PartyWorld extends BankWorld {
   }
 
   /** Stops the first auditor, does something to its files, and starts it again. */
-  async restartAuditor(meanwhile: (store: string) => unknown, recover = false): Promise<Auditor> {
+  async restartAuditor(meanwhile: (store: string) => unknown, recover = false, without?: string[]): Promise<Auditor> {
     const { auditor, server } = this.#auditors.get('auditor')!
     await server.close()
     await auditor.close()
     await meanwhile(auditor.home.store)
-    return this.#serveAuditor(auditor.home.dir, recover)
+    return this.#serveAuditor(auditor.home.dir, recover, without)
   }
 
   /** Starts a vendor. The same name is the same vendor again. By default it uses the store of its home. */
