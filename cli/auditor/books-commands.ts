@@ -91,7 +91,9 @@ export function addBooks(auditor: Command): void {
 export function addFrozen(auditor: Command): void {
   const frozen = auditor
     .command('frozen')
-    .description('transfers that wait for the operator, because a thief of a revoked key may have signed them')
+    .description(
+      'transfers that wait for the operator, because a thief may have signed them, or another bank may have paid them',
+    )
   frozen
     .command('list')
     .description('list them, with what the tokens of each payment have brought')
@@ -105,6 +107,7 @@ export function addFrozen(auditor: Command): void {
             { head: 'amount', cell: row => String(row.amount), right: true },
             { head: 'received', cell: row => String(row.received ?? '-'), right: true },
             { head: 'booked', cell: row => (row.isBooked ? 'yes' : 'no') },
+            { head: 'perhaps paid at', cell: row => String(row.perhapsPaidAt ?? '-') },
           ]),
         )
       })
@@ -113,10 +116,11 @@ export function addFrozen(auditor: Command): void {
     frozen
       .command(`${name} <payment>`)
       .description(description)
+      .option('--anyway', 'even if a bank that may have paid it has ended or does not answer')
       .examples(`mupib auditor frozen ${name} 5d1e…(64 hex characters)`)
-      .does(async (output, payment: string) => {
+      .does(async (output, payment: string, { anyway = false }: { anyway?: boolean }) => {
         await withAuditor(output, async operations => {
-          output.result(await operations.unfreeze(payment, name), ({ ruled }) => ruledTexts[ruled])
+          output.result(await operations.unfreeze(payment, name, anyway), ({ ruled }) => ruledTexts[ruled])
         })
       })
   }

@@ -60,12 +60,12 @@ export class DoubtedApprovals {
     payload: Digest,
     { name, facts, replacedKeys }: Certificate,
     worth: bigint,
-    formerBank: string | undefined,
+    perhapsPaidAt: DoubtedApproval['perhapsPaidAt'],
   ): Change {
     this.#context.log({ kind: 'approval_doubted', payload, vendor: name })
     this.#awaiting.add(payload)
     const vendor = toHex(facts.publicKey)
-    return this.#put({ payload, vendor, vendorName: name, replacedKeys, worth, formerBank, isCancelled: false })
+    return this.#put({ payload, vendor, vendorName: name, replacedKeys, worth, perhapsPaidAt, isCancelled: false })
   }
 
   /** Ends the wait for a ruling. Returns false if there was none. */
@@ -97,7 +97,7 @@ export class DoubtedApprovals {
   pay(doubted: DoubtedApproval, paid: Paid | undefined, blocks: readonly BlockOf[]): Change[] {
     return [
       this.#authorizations.rule(doubted.payload, { answer: 'approved' }),
-      this.#settling.restore({ ...doubted, transfer: paid }),
+      this.#settling.restore({ ...doubted, transfer: paid, perhapsPaidAt: undefined }),
       { operations: blocks.map(({ user, number }) => this.#context.money.putStaleBooks(user, number, true)) },
     ]
   }

@@ -11,10 +11,11 @@ import { rekey } from '../testing/auditor.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
 import { keepCopy, restoreCopy, userKey, wipe, writeHome } from '../testing/homes.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
-import { readRuled } from '../vendor/auditors.ts'
+import { Auditors, readRuled } from '../vendor/auditors.ts'
 import { LostSales } from '../vendor/lost-sales.ts'
 import type { Auditor } from './auditor.ts'
 import { DoubtedApprovals } from './doubted-approvals.ts'
+import { toldJson } from './operations.ts'
 
 let world: PartyWorld
 let second: Bank
@@ -144,6 +145,58 @@ it('pays no doubted approval that a bank may have paid before its end', async ()
   endMember(world.net, 'bank')
   await recover('new')
   await expect(auditor.frozen.rule(payment, 'pay')).rejects.toMatchObject({ code: 'conflict' })
+})
+
+/** The kiosk shows no transfers from now on. */
+function hideTransfers(): void {
+  const { present } = Auditors.prototype
+  vi.spyOn(Auditors.prototype, 'present').mockImplementation(function (this: Auditors, sale) {
+    return present.call(this, { ...sale, transfer: undefined })
+  })
+}
+
+/** Returns the payment of the only frozen transfer. The other sale has no whole unit of its own. */
+async function expectFrozen(): Promise<Digest> {
+  expect([await auditor.flush(), received()]).toMatchObject([{ undone: 1 }, [8n, 0n]])
+  const rows = await auditor.frozen.list()
+  expect(rows).toMatchObject([{ amount: 7n, perhapsPaidAt: ['bank'] }])
+  // its vendor could take it to the bank
+  expect(toldJson(auditor, (await auditor.authorization(rows[0]!.payment))!).transfer).toBeUndefined()
+  return rows[0]!.payment
+}
+
+it.for([
+  ['cancel', 0n],
+  ['pay', 7n],
+] as const)('lets its operator %s what a vendor may have got at a bank that has ended', async ([ruling, paid]) => {
+  await auditor.flush()
+  endMember(world.net, 'bank')
+  hideTransfers()
+  await recover('same')
+  const frozen = await expectFrozen()
+  await expect(auditor.frozen.rule(frozen, 'pay')).rejects.toMatchObject({ code: 'conflict' })
+  await auditor.frozen.rule(frozen, ruling, ruling === 'pay')
+  await expectSettled([8n, paid])
+})
+
+it('asks a bank that was left out about a transfer that its vendor hides', async () => {
+  await auditor.flush()
+  hideTransfers()
+  await recover('same', 'bank')
+  const frozen = await expectFrozen()
+  const bringBack = hideBank()
+  await expect(auditor.frozen.rule(frozen, 'cancel')).rejects.toMatchObject({ code: 'unreachable' })
+  bringBack()
+  expect([await auditor.frozen.rule(frozen, 'pay', true), received()]).toEqual(['paid_already', [8n, 0n]])
+})
+
+it('is not kept from paying by a bank that stays away', async () => {
+  await auditor.flush()
+  hideTransfers()
+  await recover('same', 'bank')
+  const frozen = await expectFrozen()
+  hideBank()
+  expect([await auditor.frozen.rule(frozen, 'pay', true), received()]).toEqual(['released', [8n, 7n]])
 })
 
 it('is not shown a transfer that came after the end of its bank, as a thief would sign it', async () => {

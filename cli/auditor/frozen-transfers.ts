@@ -1,5 +1,7 @@
-// Transfers that the auditor owes only because of an approval, a transfer or a block under a key that is revoked by now.
-// A lost store may have signed it, or a thief. Nothing tells them apart, so the operator has each paid or cancelled.
+// Transfers that the operator has paid or cancelled, because the auditor cannot tell whether it owes them:
+// - It would owe them only because of an approval, a transfer or a block under a key that is revoked by now. A lost store
+//   may have signed that, or a thief.
+// - A bank that a recovery has not asked may have paid for the same payment (unasked-banks.ts).
 // Approvals that were shown only after the revocation (doubted-approvals.ts) are listed and ruled on here as well.
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -22,6 +24,8 @@ export interface FrozenTransfer {
   readonly received: bigint | undefined
   /** False for a doubted approval, which the books do not count as owed. */
   readonly isBooked: boolean
+  /** Banks that may have paid for the payment without the auditor knowing. */
+  readonly perhapsPaidAt: readonly string[] | undefined
 }
 
 export type Ruling = 'pay' | 'cancel'
@@ -55,22 +59,26 @@ export class FrozenTransfers {
       ...doubted.map(row => ({ ...row, amount: wholeShareOf(row.worth, withholdingBp), isBooked: false })),
     ]
     const decided = await this.#decided(rows.map(({ payload }) => payload))
-    return rows.map(({ payload, vendorName, amount, isBooked }) => ({
+    return rows.map(({ payload, vendorName, amount, isBooked, perhapsPaidAt }) => ({
       payment: payload,
       vendor: vendorName,
       amount,
       received: decided.get(payload)!.reduce<bigint | undefined>((sum = 0n, { received }) => sum + received, undefined),
       isBooked,
+      perhapsPaidAt,
     }))
   }
 
   /**
    * Has a frozen transfer sent to its bank after all, or takes it out of the books. Throws `not_found`, `too_early`, `conflict`, and
-   * what asking the bank throws: what that has paid for the payment belongs in the books, whatever the ruling.
+   * what asking a bank throws: what that has paid for the payment belongs in the books, whatever the ruling.
+   * @param anyway goes on without another bank that has ended or does not answer
    */
-  async rule(payment: Digest, ruling: Ruling): Promise<Ruled> {
+  async rule(payment: Digest, ruling: Ruling, anyway = false): Promise<Ruled> {
     const settlement = this.#outbox.frozen().find(({ payload }) => payload === payment)
-    const ruled = await (settlement ? this.#ruleOnBooked(settlement, ruling) : this.#ruleOnDoubted(payment, ruling))
+    const ruled = await (settlement
+      ? this.#ruleOnBooked(settlement, ruling, anyway)
+      : this.#ruleOnDoubted(payment, ruling, anyway))
     this.#context.log({ kind: 'transfer_unfrozen', payload: payment, ruled })
     // a command that has opened the store itself would close it before the bank knows
     await this.#outbox.settled()
@@ -92,22 +100,26 @@ export class FrozenTransfers {
     return true
   }
 
-  async #ruleOnBooked(settlement: Settlement, ruling: Ruling): Promise<Ruled> {
-    const paid = await this.#outbox.paidFor(settlement)
+  async #ruleOnBooked(settlement: Settlement, ruling: Ruling, anyway: boolean): Promise<Ruled> {
+    const { payload, transfer, perhapsPaidAt = [] } = settlement
+    const { bank } = transfer!.statement
+    // it may have been on its way when it was frozen
+    await this.#outbox.whenSentTo(bank)
+    const paid = await this.#paidAtAny([bank, ...perhapsPaidAt], payload, ruling, anyway)
     const ruled = paid ? 'paid_already' : ruling === 'pay' ? 'released' : 'cancelled'
-    const blocks = ruled === 'released' ? undefined : await this.#blocksOf(settlement.payload)
+    const blocks = ruled === 'released' ? undefined : await this.#blocksOf(payload)
     // another ruling may have come first
     const taken = this.#outbox.takeOut(settlement)
-    if (!taken) throw notFrozen(settlement.payload)
+    if (!taken) throw notFrozen(payload)
     const change = blocks ? this.#settling.replace(settlement, paid, blocks) : this.#settling.release(settlement)
     await this.#context.write([taken, change])
     return ruled
   }
 
-  async #ruleOnDoubted(payment: Digest, ruling: Ruling): Promise<Ruled> {
+  async #ruleOnDoubted(payment: Digest, ruling: Ruling, anyway: boolean): Promise<Ruled> {
     const doubted = this.#context.money.doubtedApproval(payment)
     if (!doubted) throw notFrozen(payment)
-    const paid = ruling === 'pay' ? await this.#checkPayable(doubted) : undefined
+    const paid = ruling === 'pay' ? await this.#checkPayable(doubted, anyway) : undefined
     const blocks = ruling === 'pay' ? await this.#blocksOf(payment) : undefined
     // another ruling may have come first
     if (!this.#doubted.takeOut(payment)) throw notFrozen(payment)
@@ -116,19 +128,41 @@ export class FrozenTransfers {
   }
 
   /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if a bank has paid another, or may have. */
-  async #checkPayable(doubted: DoubtedApproval): Promise<Paid | undefined> {
-    const { own, members } = this.#context.home
-    const { payload, formerBank, vendorName } = doubted
+  async #checkPayable(doubted: DoubtedApproval, anyway: boolean): Promise<Paid | undefined> {
+    const { own } = this.#context.home
+    const { payload, perhapsPaidAt = [], vendorName } = doubted
     this.#doubted.checkPayable(payload)
-    const paid = await this.#outbox.paidAtEither(payload, formerBank)
-    const instead = `cancel this one, and pay what you still owe ${vendorName} by other means`
-    if (!paid && formerBank !== undefined && members.hasEnded('bank', formerBank))
-      throw new MupibError('conflict', `${formerBank} may have paid for this before it was removed`, { hint: instead })
+    const paid = await this.#paidAtAny(perhapsPaidAt, payload, 'pay', anyway)
     if (!paid || isShare(paid, doubted, own.withholdingBp)) return paid
     const { bank, amount, payee } = paid.statement
     throw new MupibError('conflict', `${bank} has already paid ${amount} to ${toHex(payee)} for this payment`, {
-      hint: `it pays only once: ${instead}`,
+      hint: `it pays only once: cancel this one, and pay what you still owe ${vendorName} by other means`,
     })
+  }
+
+  /** Returns what one of these banks or the auditor's own has paid for a payment. Throws if that may be unknown, and matters. */
+  async #paidAtAny(
+    banks: readonly string[],
+    payment: Digest,
+    ruling: Ruling,
+    anyway: boolean,
+  ): Promise<Paid | undefined> {
+    const { own, members } = this.#context.home
+    const hint = 'if your statement from that bank shows no transfer for this payment, add --anyway'
+    let doubt: MupibError | undefined
+    for (const bank of new Set([...banks, own.bank])) {
+      if (members.hasEnded('bank', bank) && ruling === 'pay')
+        doubt ??= new MupibError('conflict', `${bank} may have paid for this before it was removed`, { hint })
+      try {
+        const paid = await this.#outbox.paidAt(bank, payment)
+        if (paid) return paid
+      } catch (error) {
+        if (bank === own.bank || !(error instanceof MupibError)) throw error
+        doubt ??= new MupibError(error.code, `${bank} does not say whether it has paid: ${error.message}`, { hint })
+      }
+    }
+    if (doubt && !anyway) throw doubt
+    return undefined
   }
 
   /** Returns the blocks whose books count the transfer, and all that were being decided during the search. */

@@ -18,6 +18,7 @@ import type { Queues } from './queues.ts'
 import { wholeShareOf } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import { signedOf } from './store.ts'
+import { unaskedAbout } from './unasked-banks.ts'
 
 interface LostPaymentParts {
   readonly queues: Queues
@@ -170,14 +171,14 @@ export class LostPayments {
    * Reads a transfer that a vendor shows. It stands only if its key does. But under any key it tells where the vendor
    * may have been paid, if that bank has not told the recovery.
    */
-  #readTransfer(digest: Digest, shown: unknown, vendor: Certificate) {
-    const { home, store } = this.#context
+  #readTransfer(digest: Digest, shown: unknown, vendor: Certificate, unasked: readonly string[] = []) {
+    const { home } = this.#context
     const signed = ownStatement(home, 'transfer', shown, digest, { mayBeRetired: true })
     if (!signed || !certifiedKeys(vendor).includes(toHex(signed.statement.payee))) return {}
     const { signer, bank } = signed.statement
     return {
       transfer: home.members.stillBinds(signer, Date.now()) ? signed : undefined,
-      perhapsPaid: store.isUnasked(bank) ? signed.statement : undefined,
+      perhapsPaid: unasked.includes(bank) ? signed.statement : undefined,
     }
   }
 
@@ -196,7 +197,8 @@ export class LostPayments {
     const facts = factsOf(payment, home.members)
     const worth = totalOf(facts.worth)
     const known = authorizations.known(digest)
-    const { transfer, perhapsPaid } = this.#readTransfer(digest, shown?.transfer, vendor)
+    const perhapsPaidAt = unaskedAbout(this.#context, payment.time)
+    const { transfer, perhapsPaid } = this.#readTransfer(digest, shown?.transfer, vendor, perhapsPaidAt)
     if (!approval) {
       const declined =
         known?.statement.answer === 'declined'
@@ -205,7 +207,7 @@ export class LostPayments {
       void this.#context.write([
         keep,
         declined,
-        ...(isDoubted ? [doubted.note(digest, vendor, worth, perhapsPaid?.bank)] : []),
+        ...(isDoubted ? [doubted.note(digest, vendor, worth, perhapsPaidAt)] : []),
       ])
       return
     }
@@ -220,7 +222,7 @@ export class LostPayments {
     const changes = (): Change[] => [
       keep,
       authorizations.keep(approval),
-      settling.restore({ payload: digest, ...payee, worth, transfer, perhapsPaid, isPaid, shownUnder }),
+      settling.restore({ payload: digest, ...payee, worth, transfer, perhapsPaid, perhapsPaidAt, isPaid, shownUnder }),
     ]
     if (!isOpen) {
       const stale = { operations: [money.putStaleBooks(user, approval.statement.block, true)] }

@@ -36,15 +36,15 @@ export interface Settlement {
   readonly time: number
   /** Set if the transfer is owed only because of something that a lost store or a thief has signed under this certificate. */
   readonly shownUnder?: Digest | undefined
+  /** Other banks that may have paid for the payment (unasked-banks.ts). Set until the operator has ruled on it. */
+  readonly perhapsPaidAt?: readonly string[] | undefined
   /** Absent if the running total yields no whole unit. */
   readonly transfer: SignedStatement<Transfer> | undefined
 }
 
 /** A payment that is settled only if the operator says so (doubted-approvals.ts). */
 export interface DoubtedApproval
-  extends Pick<Settlement, 'payload' | 'vendor' | 'vendorName' | 'replacedKeys' | 'worth'> {
-  /** A former bank that may have paid the vendor, and has not told the recovery. */
-  readonly formerBank?: string | undefined
+  extends Pick<Settlement, 'payload' | 'vendor' | 'vendorName' | 'replacedKeys' | 'worth' | 'perhapsPaidAt'> {
   readonly isCancelled: boolean
 }
 

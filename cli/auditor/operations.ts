@@ -39,9 +39,10 @@ export type AuditorOperations = Awaited<ReturnType<typeof auditorOperations>>
 
 /**
  * Returns a payment's transfer if its vendor may have it. A bank takes it from the vendor unless its signer was revoked,
- * so one that rests on the word of another key could not be frozen any more.
+ * so one that is frozen would be paid, and one that rests on the word of another key could not be frozen any more.
  */
-function transferToShow({ transfer, shownUnder }: Settlement): Settlement['transfer'] {
+function transferToShow({ transfer, shownUnder, perhapsPaidAt }: Settlement): Settlement['transfer'] {
+  if (perhapsPaidAt) return undefined
   return shownUnder === undefined || shownUnder === transfer?.statement.signer ? transfer : undefined
 }
 
@@ -120,9 +121,9 @@ export async function auditorOperations(auditor: Auditor) {
     riskOf: async (user: string) => plain(await reports.userRiskJson(auditor, people.keyOf(user))),
     books: async () => plain(await reports.booksJson(auditor)),
     frozen: async (): Promise<Json[]> => plain(await auditor.frozen.list()),
-    unfreeze: async (payment: string, ruling: Ruling) => ({
+    unfreeze: async (payment: string, ruling: Ruling, anyway: boolean) => ({
       payment,
-      ruled: await auditor.frozen.rule(checkDigest(payment), ruling),
+      ruled: await auditor.frozen.rule(checkDigest(payment), ruling, anyway),
     }),
     audit: (at: AuditPosition) => auditPage(auditor, at),
     /** Returns a payment as stored, for a dispute. */
@@ -165,7 +166,7 @@ function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
     riskOf: user => call('GET', `/risk/${encodeURIComponent(user)}`),
     books: () => scan('GET', '/books'),
     frozen: () => call('GET', '/frozen'),
-    unfreeze: (payment, ruling) => call('POST', `/frozen/${checkDigest(payment)}/${ruling}`, {}),
+    unfreeze: (payment, ruling, anyway) => call('POST', `/frozen/${checkDigest(payment)}/${ruling}`, { anyway }),
     audit: at => scan('POST', '/audit', at),
     payload: digest => call('GET', `/payloads/${checkDigest(digest)}`),
     proof: (serial, payload) => call('GET', `/proofs/${encodeURIComponent(serial)}${query({ payload })}`),

@@ -161,26 +161,15 @@ export class Outbox implements Sender {
     return this.openTransfers().filter(settlement => this.#isFrozen(settlement))
   }
 
-  /** A thief could otherwise order more than the account holds, and be paid after the revocation. */
-  #isFrozen({ shownUnder }: Settlement): boolean {
+  #isFrozen({ shownUnder, perhapsPaidAt }: Settlement): boolean {
+    if (perhapsPaidAt) return true
+    // a thief could otherwise order more than the account holds, and be paid after the revocation
     return shownUnder !== undefined && this.#context.home.members.isRevoked(shownUnder)
   }
 
-  /** Returns what a bank has paid for the payment of an open transfer, which may be another one. Throws what asking throws. */
-  async paidFor({ payload, transfer }: Settlement): Promise<Settlement['transfer']> {
-    // it may have been on its way when the key was revoked
-    await this.#transfers.of(transfer!.statement.bank).settled()
-    return this.paidAtEither(payload, transfer!.statement.bank)
-  }
-
-  /** Returns what another bank or the present one has paid for a payment. Throws what asking throws. */
-  async paidAtEither(payment: Digest, other: string | undefined): Promise<Settlement['transfer']> {
-    const { own } = this.#context.home
-    for (const bank of new Set([other ?? own.bank, own.bank])) {
-      const paid = await this.paidAt(bank, payment)
-      if (paid) return paid
-    }
-    return undefined
+  /** Resolves once the transfers that are on their way to a bank have been tried. */
+  whenSentTo(bank: string): Promise<void> {
+    return this.#transfers.of(bank).settled()
   }
 
   /** Returns what one bank has paid for a payment. Throws what asking throws. */

@@ -140,7 +140,12 @@ function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperation
   server.get('/books', operatorScan, () => operations.books())
   server.get('/frozen', operatorScan, () => operations.frozen())
   for (const ruling of ['pay', 'cancel'] as const)
-    server.post<ByDigest>(`/frozen/:digest/${ruling}`, request => operations.unfreeze(request.params.digest, ruling))
+    server.post<ByDigest>(`/frozen/:digest/${ruling}`, ({ params, body }) => {
+      const fields = new FieldReader(body ?? {}, 'the ruling', 'bad_input')
+      const anyway = fields.boolean('anyway', false)
+      fields.end()
+      return operations.unfreeze(params.digest, ruling, anyway)
+    })
   server.post('/audit', operatorScan, request => operations.audit(auditPositionOf(request.body)))
   server.get<{ Params: { serial: string }; Querystring: { payload?: string } }>('/proofs/:serial', request =>
     operations.proof(request.params.serial, request.query.payload),

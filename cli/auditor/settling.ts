@@ -23,6 +23,7 @@ import {
   wholeShareOf,
 } from './settlement.ts'
 import { bookedOf, type TakenPayment } from './store.ts'
+import { unaskedAbout } from './unasked-banks.ts'
 
 /** Accepts orders for banks once they are on disk. */
 export interface Sender {
@@ -57,10 +58,14 @@ interface RestoredPayment {
   /** True if the bank has carried out the transfer. */
   readonly isPaid?: boolean
   readonly shownUnder?: Settlement['shownUnder']
+  readonly perhapsPaidAt?: Settlement['perhapsPaidAt']
 }
 
 /** Blocks whose books are made again in one write. */
 const bookedAtOnce = 8
+
+/** What a ruling clears in a settlement. */
+const undoubted = { shownUnder: undefined, perhapsPaidAt: undefined }
 
 export class Settling {
   readonly #context: Context
@@ -86,7 +91,9 @@ export class Settling {
     const due = exactShareOf(worth, withholdingBp)
     const transfer = amount > 0n ? this.#sign(payload, vendor, amount) : undefined
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
-    return this.#put({ ...about, transfer }, totals, transfer !== undefined)
+    // an old copy holds payments that the lost store went on to settle
+    const perhapsPaidAt = transfer && unaskedAbout(this.#context, payment.time)
+    return this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
   }
 
   /**
@@ -105,7 +112,8 @@ export class Settling {
     const due = amount * 10_000n
     const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
     const shownUnder = before?.transfer ? undefined : (restored.shownUnder ?? before?.shownUnder)
-    const settlement = { ...about, transfer, shownUnder, replacedKeys: restored.replacedKeys }
+    const perhapsPaidAt = isNew && !shown && !restored.perhapsPaid ? restored.perhapsPaidAt : undefined
+    const settlement = { ...about, transfer, shownUnder, perhapsPaidAt, replacedKeys: restored.replacedKeys }
     const { operations, done } = this.#putLate(
       settlement,
       isNew ? this.#totalsWith(payee, amount) : undefined,
@@ -127,7 +135,7 @@ export class Settling {
 
   /** Orders a frozen transfer again, as one that the auditor stands by. */
   release(frozen: Settlement): Change {
-    return this.#putLate({ ...frozen, shownUnder: undefined }, undefined, true)
+    return this.#putLate({ ...frozen, ...undoubted }, undefined, true)
   }
 
   /**
@@ -144,7 +152,7 @@ export class Settling {
     this.#totals.set(open.vendor, less)
     // the fraction stays, because later transfers may have paid it
     const due = open.due + (amount - open.transfer!.statement.amount) * 10_000n
-    const settlement = { ...open, vendor, due, transfer, shownUnder: undefined }
+    const settlement = { ...open, vendor, due, transfer, ...undoubted }
     const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), true)
     return {
       operations: [

@@ -810,7 +810,7 @@ it('tells its operator of a frozen transfer, and pays it when told to', async ()
   expect(await typed('status')).toMatch(
     /^open transfers +1 \(.*1 frozen: see "mupib auditor frozen list --dir \S+"\)$/m,
   )
-  expect(await typed('frozen', 'list')).toMatch(new RegExp(`^${digest} +vendor-1 +10 +2 +yes$`, 'm'))
+  expect(await typed('frozen', 'list')).toMatch(new RegExp(`^${digest} +vendor-1 +10 +2 +yes +-$`, 'm'))
   const flush = async () => (await run('auditor', 'flush', '--dir', dir)).exitCode
   expect(await flush()).toBe(1)
   expect(await typed('frozen', 'pay', digest)).toMatch(/^released/)

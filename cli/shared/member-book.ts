@@ -4,6 +4,7 @@
 import type { Database } from '../../node/storage/database.ts'
 import { Turn } from '../../node/turn.ts'
 import { Reader, Writer } from '../../proto/bytes.ts'
+import { decodeHeader } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash, validatorKeys } from '../../proto/genesis.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
@@ -102,13 +103,15 @@ export class MemberBook {
     const book = new MemberBook(members, database)
     book.#writtenHeight = numberAt(database, heightKey) ?? 0
     book.#height = book.#writtenHeight
-    for await (const [, row] of database.iterate(actorRange(actorPrefixes.authorityRecord)))
-      book.#apply(readRecord(decodeRow(row).bytes))
+    for await (const [, row] of database.iterate(actorRange(actorPrefixes.authorityRecord))) {
+      const { bytes, answer } = decodeRow(row)
+      book.#apply(readRecord(bytes), answer)
+    }
     return book
   }
 
-  #apply({ record, digest }: SignedRecord<Membership | Revocation>): void {
-    this.members.apply(record)
+  #apply({ record, digest }: SignedRecord<Membership | Revocation>, answer: RecordAnswer | undefined): void {
+    this.members.apply(record, answer && decodeHeader(answer.header).time)
     this.#heads[record.kind] = { number: record.number, digest }
   }
 
@@ -137,7 +140,7 @@ export class MemberBook {
         this.#writtenHeight = height
       }
       this.#height = height
-      for (const { signed } of fresh) this.#apply(signed)
+      for (const { signed, answer } of fresh) this.#apply(signed, answer)
       if (fresh.length > 0) for (const tell of this.#listeners) tell()
     })
   }

@@ -16,6 +16,8 @@ export interface Member {
   /** All its certificates on the ledger, oldest first. */
   readonly certificates: readonly CertificateFacts[]
   readonly hasEnded: boolean
+  /** The ledger's time of the end, in milliseconds since 1970. Only a party that follows the ledger knows it. */
+  readonly endedAt?: number | undefined
 }
 
 /** Returns a member's certificates on the ledger for one key, oldest first. */
@@ -39,15 +41,15 @@ export class Members {
     for (const { fingerprint } of member.certificates) this.#names.set(fingerprint, member.name)
   }
 
-  /** Applies a record that the ledger has decided. Repeating it changes nothing. */
-  apply(record: Membership | Revocation): void {
+  /** Applies a record that the ledger has decided, at this time if that is known. Repeating it changes nothing. */
+  apply(record: Membership | Revocation, time?: number): void {
     if (record.kind === 'revocation') {
       this.#revoked.add(record.certificate)
       return
     }
     const { name, role, tokenValue, certificate, certificateDer } = record
     if (certificateDer) this.#admitted.set(certificate.fingerprint, certificateDer)
-    const { certificates = [], hasEnded = false } = this.#members.get(name) ?? {}
+    const { certificates = [], hasEnded = false, endedAt } = this.#members.get(name) ?? {}
     const isKnown = certificates.some(({ fingerprint }) => fingerprint === certificate.fingerprint)
     this.#put({
       name,
@@ -55,6 +57,7 @@ export class Members {
       tokenValue,
       certificates: isKnown ? certificates : [...certificates, certificate],
       hasEnded: hasEnded || record.action === 'end',
+      endedAt: record.action === 'end' ? time : endedAt,
     })
   }
 
