@@ -82,8 +82,12 @@ function addSubmit(auditor: Command): void {
 /** Lists the orders that banks have not carried out, with the reason. */
 function outboxPairs(outbox: Json): [string, string][] {
   const counts = ['transfers', 'redemptions'].map((kind): [string, string] => {
-    const { open, lastFailure, frozen } = outbox[kind] as Json
-    const reasons = [lastFailure, frozen && `${frozen} frozen: see "mupib auditor frozen list"`].filter(Boolean)
+    const { open, lastFailure, frozen, stranded } = outbox[kind] as Json
+    const reasons = [
+      lastFailure,
+      frozen && `${frozen} frozen: see "mupib auditor frozen list"`,
+      stranded && `${stranded} at a bank that was removed`,
+    ].filter(Boolean)
     return [`open ${kind}`, reasons.length > 0 ? `${open} (${reasons.join('; ')})` : String(open)]
   })
   return outbox.repeating ? [...counts, ['more to repeat', `at ${outbox.repeating}, once these are done`]] : counts

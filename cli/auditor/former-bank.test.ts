@@ -6,6 +6,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { Bank } from '../bank/bank.ts'
+import { clockSkewMsMax } from '../shared/signed-http.ts'
 import { reconcileBooks } from '../testing/audit.ts'
 import { rekey } from '../testing/auditor.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
@@ -16,6 +17,7 @@ import { LostSales } from '../vendor/lost-sales.ts'
 import type { Auditor } from './auditor.ts'
 import { DoubtedApprovals } from './doubted-approvals.ts'
 import { toldJson } from './operations.ts'
+import { unaskedAbout } from './unasked-banks.ts'
 
 let world: PartyWorld
 let second: Bank
@@ -197,6 +199,35 @@ it('is not kept from paying by a bank that stays away', async () => {
   const frozen = await expectFrozen()
   hideBank()
   expect([await auditor.frozen.rule(frozen, 'pay', true), received()]).toEqual(['released', [8n, 7n]])
+})
+
+it('lets its operator pay elsewhere what was open when its bank ended, and flushes without the rest', async () => {
+  const wallet = await world.wallet('bob', 10)
+  await wallet.withdraw(10)
+  hideBank()
+  const { stop } = await world.openTill(kiosk.till.home.dir)
+  const { digest } = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 5n })).entry
+  await stop()
+  await auditor.flush()
+  endMember(world.net, 'bank')
+  auditor = await world.restartAuditor(() => {})
+  await expect(auditor.frozen.rule(digest, 'pay', true)).rejects.toMatchObject({ code: 'certificate_dead' })
+  auditor = await world.restartAuditor(move)
+  expect(await auditor.frozen.list()).toMatchObject([{ payment: digest, perhapsPaidAt: ['bank'] }])
+  await expect(auditor.frozen.rule(digest, 'pay')).rejects.toMatchObject({ code: 'conflict' })
+  await auditor.frozen.rule(digest, 'pay', true)
+  await expectSettled([8n, 4n])
+  expect(auditor.outbox.status()).toMatchObject({ redemptions: { open: 2, stranded: 2 } })
+})
+
+it('suspects a bank only of payments from before its end, and before the recovery', async () => {
+  endMember(world.net, 'bank')
+  await recover('same')
+  const { context, home } = auditor
+  expect(unaskedAbout(context, context.store.recoveredAt() + 1)).toBeUndefined()
+  vi.spyOn(context.store, 'recoveredAt').mockReturnValue(Number.MAX_SAFE_INTEGER)
+  const last = home.members.named('bank', 'bank').endedAt! + clockSkewMsMax
+  expect([last, last + 1].map(time => unaskedAbout(context, time))).toEqual([['bank'], undefined])
 })
 
 it('is not shown a transfer that came after the end of its bank, as a thief would sign it', async () => {

@@ -2,6 +2,7 @@
 // - It would owe them only because of an approval, a transfer or a block under a key that is revoked by now. A lost store
 //   may have signed that, or a thief.
 // - A bank that a recovery has not asked may have paid for the same payment (unasked-banks.ts).
+// - Their bank was removed before it had confirmed them.
 // Approvals that were shown only after the revocation (doubted-approvals.ts) are listed and ruled on here as well.
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -55,7 +56,12 @@ export class FrozenTransfers {
     const { withholdingBp } = this.#context.home.own
     const doubted = await this.#doubted.list()
     const rows = [
-      ...this.#outbox.frozen().map(row => ({ ...row, amount: row.transfer!.statement.amount, isBooked: true })),
+      ...this.#outbox.frozen().map(row => ({
+        ...row,
+        amount: row.transfer!.statement.amount,
+        isBooked: true,
+        perhapsPaidAt: this.#perhapsPaidAt(row),
+      })),
       ...doubted.map(row => ({ ...row, amount: wholeShareOf(row.worth, withholdingBp), isBooked: false })),
     ]
     const decided = await this.#decided(rows.map(({ payload }) => payload))
@@ -69,12 +75,20 @@ export class FrozenTransfers {
     }))
   }
 
+  #perhapsPaidAt({ transfer, perhapsPaidAt }: Settlement): FrozenTransfer['perhapsPaidAt'] {
+    const { bank } = transfer!.statement
+    return perhapsPaidAt ?? (this.#context.home.members.hasEnded('bank', bank) ? [bank] : undefined)
+  }
+
   /**
-   * Has a frozen transfer sent to its bank after all, or takes it out of the books. Throws `not_found`, `too_early`, `conflict`, and
-   * what asking a bank throws: what that has paid for the payment belongs in the books, whatever the ruling.
+   * Has a frozen transfer sent to its bank after all, or takes it out of the books. Throws `not_found`, `too_early`, `conflict`,
+   * `certificate_dead`, and what asking a bank throws: what that has paid for the payment belongs in the books, whatever the ruling.
    * @param anyway goes on without another bank that has ended or does not answer
    */
   async rule(payment: Digest, ruling: Ruling, anyway = false): Promise<Ruled> {
+    const { own, members } = this.#context.home
+    if (members.hasEnded('bank', own.bank))
+      throw new MupibError('certificate_dead', `${own.bank} was removed`, { hint: 'name another bank in config.json' })
     const settlement = this.#outbox.frozen().find(({ payload }) => payload === payment)
     const ruled = await (settlement
       ? this.#ruleOnBooked(settlement, ruling, anyway)

@@ -161,10 +161,17 @@ export class Outbox implements Sender {
     return this.openTransfers().filter(settlement => this.#isFrozen(settlement))
   }
 
-  #isFrozen({ shownUnder, perhapsPaidAt }: Settlement): boolean {
+  #isFrozen({ transfer, vendorName, shownUnder, perhapsPaidAt }: Settlement): boolean {
     if (perhapsPaidAt) return true
+    // a ruling needs the payment, which is not known until its vendor has presented it
+    if (this.#isStranded(transfer!.statement) && vendorName !== '') return true
     // a thief could otherwise order more than the account holds, and be paid after the revocation
     return shownUnder !== undefined && this.#context.home.members.isRevoked(shownUnder)
+  }
+
+  /** Returns whether an order is for a bank that was removed. */
+  #isStranded({ bank }: { readonly bank: string }): boolean {
+    return this.#context.home.members.hasEnded('bank', bank)
   }
 
   /** Resolves once the transfers that are on their way to a bank have been tried. */
@@ -191,7 +198,9 @@ export class Outbox implements Sender {
     const frozen = this.frozen().length
     const transfers = { open, frozen, ...(open > frozen && failure) }
     const repeating = this.#knownBanks().filter(bank => this.#context.money.unrepeated(bank))
-    return { transfers, redemptions: this.#redemptions.status(), ...(repeating.length > 0 && { repeating }) }
+    const stranded = this.openRedemptions().filter(order => this.#isStranded(order)).length
+    const redemptions = { ...this.#redemptions.status(), ...(stranded > 0 && { stranded }) }
+    return { transfers, redemptions, ...(repeating.length > 0 && { repeating }) }
   }
 
   /**
@@ -250,9 +259,12 @@ export class Outbox implements Sender {
     isAwaited = false
   }
 
-  /** Asks the banks, and settles. Returns how many orders stay open, new ones aside. */
+  /** Asks the banks, and settles. Returns how many orders stay open, except new ones and what a removed bank owes. */
   async flush(): Promise<number> {
-    const open = (): object[] => [...this.openTransfers(), ...this.openRedemptions()]
+    const open = (): object[] => [
+      ...this.openTransfers(),
+      ...this.openRedemptions().filter(order => !this.#isStranded(order)),
+    ]
     const before = open()
     await this.settled(this.askBanks())
     const due = new Set([...before, ...this.#transfers.repeats(), ...this.#redemptions.repeats()])

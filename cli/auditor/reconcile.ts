@@ -200,7 +200,7 @@ function comparePartition(at: number, audit: AuditRows, { banks, vendors }: Othe
     sales += older.filter(({ isOpen }) => isOpen).length
   }
   const transfers = audit.settlements.filter(({ state }) => state === 'open').map(({ transfer }) => transfer)
-  const redemptions = audit.redemptions.filter(({ state }) => state === 'open').map(({ amount }) => amount)
+  const redemptions = audit.redemptions.filter(({ state }) => state === 'open')
   return { checks, sales, transfers, redemptions }
 }
 
@@ -211,13 +211,14 @@ function compareAll(partitions: Partitions, audit: KeptAudit, others: OthersBook
     check ? checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults) : [],
   )
   const checks = [...audit.checks, ...ofBanks, ...joinChecks(parts.flatMap(part => part.checks))]
+  const awaited = parts.flatMap(part => part.redemptions).filter(({ bank }) => !audit.endedBanks.includes(bank))
   const counted = (amounts: readonly string[]) => ({ count: amounts.length, amount: sumOf(amounts).toString() })
   return {
     checks,
     inFlight: {
       undecided: audit.undecided,
       transfers: counted(parts.flatMap(part => part.transfers)),
-      redemptions: counted(parts.flatMap(part => part.redemptions)),
+      redemptions: counted(awaited.map(({ amount }) => amount)),
       sales: parts.reduce((sum, part) => sum + part.sales, 0),
       tills: [...vendors.keys()],
     },

@@ -133,9 +133,12 @@ export class Settling {
     return this.#sign(payload, perhapsPaid ? toHex(perhapsPaid.payee) : vendor, amount, perhapsPaid?.bank)
   }
 
-  /** Orders a frozen transfer again, as one that the auditor stands by. */
+  /** Orders a frozen transfer again, as one that the auditor stands by: at its present bank if the other was removed. */
   release(frozen: Settlement): Change {
-    return this.#putLate({ ...frozen, ...undoubted }, undefined, true)
+    const { bank, amount } = frozen.transfer!.statement
+    const isStranded = this.#context.home.members.hasEnded('bank', bank)
+    const transfer = isStranded ? this.#sign(frozen.payload, frozen.vendor, amount) : frozen.transfer
+    return this.#putLate({ ...frozen, ...undoubted, transfer }, undefined, true)
   }
 
   /**
