@@ -66,6 +66,10 @@ async function recover(key: 'same' | 'new', ...without: string[]): Promise<void>
     true,
     without,
   )
+  await bringSales()
+}
+
+async function bringSales(): Promise<void> {
   const bring = vi.spyOn(LostSales.prototype, 'bring')
   const { stop } = await world.openTill(kiosk.till.home.dir)
   await eventually(() => expect(bring).toHaveResolved(), 10_000)
@@ -192,6 +196,32 @@ it('asks a bank that was left out about a transfer that its vendor hides', async
   expect([await auditor.frozen.rule(frozen, 'pay', true), received()]).toEqual(['paid_already', [8n, 0n]])
 })
 
+it('keeps its doubt although the bank answers a second recovery', async () => {
+  await auditor.flush()
+  hideTransfers()
+  move()
+  await world.restartAuditor(wipe, true, ['bank'])
+  auditor = await world.restartAuditor(() => {}, true)
+  await bringSales()
+  await expectFrozen()
+})
+
+it('has the same doubt if nothing tells it that it has lost a store', async () => {
+  endMember(world.net, 'bank')
+  hideTransfers()
+  move()
+  auditor = await world.restartAuditor(wipe)
+  await bringSales()
+  await expectFrozen()
+})
+
+it('does not let a transfer for one unasked bank, under a revoked key, speak for another', async () => {
+  await auditor.flush()
+  await world.addBank('bank-3')
+  await recover('new', 'bank', 'bank-3')
+  expect(await auditor.frozen.list()).toMatchObject([{ perhapsPaidAt: ['bank-3'] }, { perhapsPaidAt: ['bank-3'] }])
+})
+
 it('is not kept from paying by a bank that stays away', async () => {
   await auditor.flush()
   hideTransfers()
@@ -225,7 +255,7 @@ it('suspects a bank only of payments from before its end, and before the recover
   await recover('same')
   const { context, home } = auditor
   expect(unaskedAbout(context, context.store.recoveredAt() + 1)).toBeUndefined()
-  vi.spyOn(context.store, 'recoveredAt').mockReturnValue(Number.MAX_SAFE_INTEGER)
+  vi.spyOn(context.store, 'unaskedUpTo').mockReturnValue(Number.MAX_SAFE_INTEGER)
   const last = home.members.named('bank', 'bank').endedAt! + clockSkewMsMax
   expect([last, last + 1].map(time => unaskedAbout(context, time))).toEqual([['bank'], undefined])
 })

@@ -114,8 +114,9 @@ const encode = (value: unknown): Uint8Array => new TextEncoder().encode(toJson(v
 const bigintOf = (value: unknown): bigint => BigInt(String(value))
 
 function readDoubted(row: Uint8Array): DoubtedApproval {
-  const doubted = decodeJson<DoubtedApproval>(row)
-  return { ...doubted, worth: bigintOf(doubted.worth) }
+  // stores of earlier versions name only one bank
+  const { formerBank, ...doubted } = decodeJson<DoubtedApproval & { formerBank?: string }>(row)
+  return { ...(formerBank && { perhapsPaidAt: [formerBank] }), ...doubted, worth: bigintOf(doubted.worth) }
 }
 
 const redeemedKey = ({ user, number, bank }: Omit<OpenRedemption, 'amount'>): Uint8Array =>

@@ -73,7 +73,7 @@ export async function takeUpLost(
   // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
   // outside any block; payments that it accepted may be dated slightly ahead
   const at = Date.now() + home.genesis.timing.driftMs
-  const unasked = banks.map(bank => store.putUnasked(bank, isLeftOut(bank)))
+  const unasked = banks.filter(isLeftOut).map(bank => store.putUnasked(bank, at))
   await context.write([{ operations: [...unasked, store.putRecovery({ at, isComplete: false })] }])
   for (const block of [...openBlocksBefore(context, lost), ...lost])
     await context.write([await recoverBlock(context, client, parts, paid, block)])

@@ -112,7 +112,8 @@ export class Settling {
     const due = amount * 10_000n
     const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
     const shownUnder = before?.transfer ? undefined : (restored.shownUnder ?? before?.shownUnder)
-    const perhapsPaidAt = isNew && !shown && !restored.perhapsPaid ? restored.perhapsPaidAt : undefined
+    const others = restored.perhapsPaidAt?.filter(bank => bank !== transfer?.statement.bank) ?? []
+    const perhapsPaidAt = isNew && !shown && !isPaid && others.length > 0 ? others : undefined
     const settlement = { ...about, transfer, shownUnder, perhapsPaidAt, replacedKeys: restored.replacedKeys }
     const { operations, done } = this.#putLate(
       settlement,

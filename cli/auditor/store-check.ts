@@ -2,6 +2,7 @@
 // a bank has paid vendors on its behalf, or a till holds an authorization. A bank that is away does not keep the auditor
 // from starting, and is asked until it answers.
 import { createBackoff } from '../../node/p2p/backoff.ts'
+import type { WriteOp } from '../../node/storage/database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { storeLost, type Transfer } from '../../proto/statements.ts'
 import { identityOf } from '../shared/actor-home.ts'
@@ -81,11 +82,19 @@ export class StoreCheck {
     const mayBeLost = !store.recovery() || home.members.hasEnded('bank', home.own.bank)
     const operations = [
       ...(since === undefined ? [] : [store.putUncheckedSince(undefined)]),
-      ...(mayBeLost ? [store.putRecovery({ at: Date.now(), isComplete: true })] : []),
+      ...(mayBeLost ? this.#putPossibleLoss() : []),
     ]
     if (operations.length > 0) await context.write([{ operations }])
     context.uncheckedUpTo = 0
     return true
+  }
+
+  /** Does what a recovery does that finds nothing, and has asked no other bank. */
+  #putPossibleLoss(): WriteOp[] {
+    const { store, home } = this.#context
+    const at = Date.now()
+    const unasked = home.members.all('bank').filter(({ name, hasEnded }) => hasEnded || name !== home.own.bank)
+    return [store.putRecovery({ at, isComplete: true }), ...unasked.map(({ name }) => store.putUnasked(name, at))]
   }
 
   /** Asks a bank for its newest transfers from before each of these times. Returns whether it has answered, or never will. Throws `store_behind`. */

@@ -9,7 +9,7 @@ import { decodeRecord, type SignedRecord, type TokenBlock, type TrustTerms } fro
 import { decodeTransactionVerdict, type TransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/client-messages.ts'
 import type { PresentedPayment } from '../shared/payment.ts'
-import { drop, listRows, put } from '../shared/rows.ts'
+import { drop, listRows, put, putNumber } from '../shared/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../shared/store-keys.ts'
 import { PaymentStore } from './payment-store.ts'
 import type { OpenPayment } from './rules.ts'
@@ -206,13 +206,17 @@ export class AuditorStore {
     return put(actorKey(actorPrefixes.recovery), new Writer(9).u64(at).boolean(isComplete).finish())
   }
 
-  /** Returns whether a bank has not told the last recovery whom it has paid. */
-  isUnasked(bank: string): boolean {
-    return this.database.has(actorKey(actorPrefixes.unaskedBank, Buffer.from(bank)))
+  /** Returns the time, in milliseconds since 1970, up to which a bank may have paid for payments that this store lacks. */
+  unaskedUpTo(bank: string): number {
+    const row = this.database.get(actorKey(actorPrefixes.unaskedBank, Buffer.from(bank)))
+    if (!row) return 0
+    // stores of earlier versions have no time there
+    return row.length > 0 ? new Reader(row).u64() : this.recoveredAt()
   }
 
-  putUnasked(bank: string, isUnasked: boolean): WriteOp {
-    return (isUnasked ? put : drop)(actorKey(actorPrefixes.unaskedBank, Buffer.from(bank)))
+  /** It stays even if the bank answers a later recovery, which passes over payments that have a final answer by then. */
+  putUnasked(bank: string, upTo: number): WriteOp {
+    return putNumber(actorKey(actorPrefixes.unaskedBank, Buffer.from(bank)), Math.max(upTo, this.unaskedUpTo(bank)))
   }
 
   /** Returns whether tills have not had their time yet after the last recovery (sales-window.ts). */

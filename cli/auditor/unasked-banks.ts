@@ -12,6 +12,6 @@ export function unaskedAbout({ home, store }: Context, signedAt: number): string
     .all('bank')
     .filter(({ endedAt }) => endedAt === undefined || signedAt <= endedAt + clockSkewMsMax)
     .map(({ name }) => name)
-    .filter(name => name !== home.own.bank && store.isUnasked(name))
-  return banks.length > 0 && signedAt <= store.recoveredAt() ? banks : undefined
+    .filter(name => name !== home.own.bank && signedAt <= store.unaskedUpTo(name))
+  return banks.length > 0 ? banks : undefined
 }

@@ -74,7 +74,7 @@ export const actorPrefixes = {
   strayTransfer: 0x4f, // payload digest (32), name of a bank → a transfer under a revoked key that it has paid, and that no settlement orders
   doubtedApproval: 0xa0, // payload digest (32) → the vendor that has shown an approval of it under a retired key, and whether that was cancelled
   unrepeated: 0xa1, // name of a bank → from and before when it confirmed the orders that have yet to be opened again
-  unaskedBank: 0xa2, // name of a bank → nothing; it did not tell the last recovery whom it has paid
+  unaskedBank: 0xa2, // name of a bank → the time up to which it has not told whom it has paid
   accusation: 0x42, // SHA-256 of a finding (32) → the evidence made from it
 
   sale: 0x50, // payload digest (32) → an accepted payment, with the presentation that the vendor signed

@@ -240,6 +240,6 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'former-bank-forgotten',
     'an auditor that has lost key and store pays again what a former bank has paid',
-    change('cli/auditor/unasked-banks.ts', 'store.isUnasked(name)', 'store.isUnasked(name) && !BUG'),
+    change('cli/auditor/unasked-banks.ts', 'banks.length > 0', 'banks.length > 0 && !BUG'),
   ),
 ]
