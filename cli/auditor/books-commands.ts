@@ -126,6 +126,7 @@ export function addFrozen(auditor: Command): void {
   }
   ruling('pay', 'send one to the bank after all')
   ruling('cancel', 'take one out of the books for good, unless the bank has paid it')
+  ruling('confirm', 'book one as paid, because the last statement of a removed bank shows it')
 }
 
 const ruledTexts = {

@@ -95,9 +95,11 @@ export class DoubtedApprovals {
 
   /** Approves and settles the payment, which these blocks may hold. It goes into no other: its user may have the tokens back. */
   pay(doubted: DoubtedApproval, paid: Paid | undefined, blocks: readonly BlockOf[]): Change[] {
+    // any other bank is asked again, because it may have lost the transfer since
+    const isPaid = !!paid && this.#context.home.members.hasEnded('bank', paid.statement.bank)
     return [
       this.#authorizations.rule(doubted.payload, { answer: 'approved' }),
-      this.#settling.restore({ ...doubted, transfer: paid, perhapsPaidAt: undefined }),
+      this.#settling.restore({ ...doubted, transfer: paid, isPaid, perhapsPaidAt: undefined }),
       { operations: blocks.map(({ user, number }) => this.#context.money.putStaleBooks(user, number, true)) },
     ]
   }

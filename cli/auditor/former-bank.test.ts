@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/hash.ts'
-import { statementToJson } from '../../proto/statements.ts'
+import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { Bank } from '../bank/bank.ts'
 import { clockSkewMsMax } from '../shared/signed-http.ts'
@@ -151,6 +151,8 @@ it('pays no doubted approval that a bank may have paid before its end', async ()
   endMember(world.net, 'bank')
   await recover('new')
   await expect(auditor.frozen.rule(payment, 'pay')).rejects.toMatchObject({ code: 'conflict' })
+  for (const row of await auditor.frozen.list()) await auditor.frozen.rule(row.payment, 'confirm')
+  await expectSettled([8n, 0n])
 })
 
 /** The kiosk shows no transfers from now on. */
@@ -172,18 +174,23 @@ async function expectFrozen(): Promise<Digest> {
 }
 
 it.for([
-  ['cancel', 0n],
-  ['pay', 7n],
-] as const)('lets its operator %s what a vendor may have got at a bank that has ended', async ([ruling, paid]) => {
-  await auditor.flush()
-  endMember(world.net, 'bank')
-  hideTransfers()
-  await recover('same')
-  const frozen = await expectFrozen()
-  await expect(auditor.frozen.rule(frozen, 'pay')).rejects.toMatchObject({ code: 'conflict' })
-  await auditor.frozen.rule(frozen, ruling, ruling === 'pay')
-  await expectSettled([8n, paid])
-})
+  ['cancel', 0n, 0n],
+  ['confirm', 0n, 7n],
+  ['pay', 7n, 7n],
+] as const)(
+  'lets its operator %s what a vendor may have got at a bank that has ended',
+  async ([ruling, paid, booked]) => {
+    await auditor.flush()
+    endMember(world.net, 'bank')
+    hideTransfers()
+    await recover('same')
+    const frozen = await expectFrozen()
+    await expect(auditor.frozen.rule(frozen, 'pay')).rejects.toMatchObject({ code: 'conflict' })
+    await auditor.frozen.rule(frozen, ruling, ruling === 'pay')
+    await expectSettled([8n, paid])
+    expect(auditor.context.money.settlement(frozen)!.transfer!.statement.amount).toBe(booked)
+  },
+)
 
 it('asks a bank that was left out about a transfer that its vendor hides', async () => {
   await auditor.flush()
@@ -220,6 +227,19 @@ it('does not let a transfer for one unasked bank, under a revoked key, speak for
   await world.addBank('bank-3')
   await recover('new', 'bank', 'bank-3')
   expect(await auditor.frozen.list()).toMatchObject([{ perhapsPaidAt: ['bank-3'] }, { perhapsPaidAt: ['bank-3'] }])
+})
+
+it('does not book whatever a bank that was left out shows', async () => {
+  await auditor.flush()
+  hideTransfers()
+  await recover('same', 'bank')
+  const frozen = await expectFrozen()
+  const { statement } = auditor.context.money.settlement(frozen)!.transfer!
+  const stolen = signStatement({ ...statement, bank: 'bank', amount: 1n }, auditor.home.key)
+  vi.spyOn(world.bank, 'transfersOf').mockResolvedValue([stolen])
+  await expect(auditor.frozen.rule(frozen, 'pay')).rejects.toMatchObject({ code: 'conflict' })
+  await expect(auditor.frozen.rule(frozen, 'confirm', true)).rejects.toMatchObject({ hint: 'pay or cancel it' })
+  expect(await auditor.frozen.rule(frozen, 'pay', true)).toBe('released')
 })
 
 it('is not kept from paying by a bank that stays away', async () => {

@@ -1,4 +1,4 @@
-// Transfers that the operator has paid or cancelled, because the auditor cannot tell whether it owes them:
+// Transfers that wait for the operator, because the auditor cannot tell whether it owes them:
 // - It would owe them only because of an approval, a transfer or a block under a key that is revoked by now. A lost store
 //   may have signed that, or a thief.
 // - A bank that a recovery has not asked may have paid for the same payment (unasked-banks.ts).
@@ -29,13 +29,24 @@ export interface FrozenTransfer {
   readonly perhapsPaidAt: readonly string[] | undefined
 }
 
-export type Ruling = 'pay' | 'cancel'
+/** `confirm`: the operator knows that a bank had paid the vendor before it was removed. */
+export type Ruling = 'pay' | 'cancel' | 'confirm'
 
 /** `paid_already`: a bank had carried out a transfer for the payment, so that one is booked. */
 export type Ruled = 'released' | 'cancelled' | 'paid_already'
 
 /** A block that has a payment, and what its tokens have brought there, in minor units. */
 type Decided = BlockOf & { readonly received: bigint }
+
+/** What a ruling is about: a frozen settlement, or a doubted approval with the terms that paying it would have. */
+type Claim = Pick<
+  Settlement,
+  'payload' | 'vendor' | 'vendorName' | 'replacedKeys' | 'worth' | 'withholdingBp' | 'perhapsPaidAt'
+> & {
+  /** Where it is to be paid. */
+  readonly bank: string
+  readonly amount: bigint
+}
 
 export class FrozenTransfers {
   readonly #context: Context
@@ -53,16 +64,10 @@ export class FrozenTransfers {
   }
 
   async list(): Promise<FrozenTransfer[]> {
-    const { withholdingBp } = this.#context.home.own
     const doubted = await this.#doubted.list()
     const rows = [
-      ...this.#outbox.frozen().map(row => ({
-        ...row,
-        amount: row.transfer!.statement.amount,
-        isBooked: true,
-        perhapsPaidAt: this.#perhapsPaidAt(row),
-      })),
-      ...doubted.map(row => ({ ...row, amount: wholeShareOf(row.worth, withholdingBp), isBooked: false })),
+      ...this.#outbox.frozen().map(row => ({ ...this.#claimOf(row), isBooked: true })),
+      ...doubted.map(row => ({ ...this.#claimOf(row), isBooked: false })),
     ]
     const decided = await this.#decided(rows.map(({ payload }) => payload))
     return rows.map(({ payload, vendorName, amount, isBooked, perhapsPaidAt }) => ({
@@ -75,15 +80,22 @@ export class FrozenTransfers {
     }))
   }
 
-  #perhapsPaidAt({ transfer, perhapsPaidAt }: Settlement): FrozenTransfer['perhapsPaidAt'] {
-    const { bank } = transfer!.statement
-    return perhapsPaidAt ?? (this.#context.home.members.hasEnded('bank', bank) ? [bank] : undefined)
+  #claimOf(row: Settlement | DoubtedApproval): Claim {
+    const { own, members } = this.#context.home
+    if ('isCancelled' in row) {
+      const { bank, withholdingBp } = own
+      return { ...row, bank, withholdingBp, amount: wholeShareOf(row.worth, withholdingBp) }
+    }
+    const { bank, amount } = row.transfer!.statement
+    const perhapsPaidAt = members.hasEnded('bank', bank) ? [...(row.perhapsPaidAt ?? []), bank] : row.perhapsPaidAt
+    return { ...row, bank, amount, perhapsPaidAt }
   }
 
   /**
-   * Has a frozen transfer sent to its bank after all, or takes it out of the books. Throws `not_found`, `too_early`, `conflict`,
-   * `certificate_dead`, and what asking a bank throws: what that has paid for the payment belongs in the books, whatever the ruling.
-   * @param anyway goes on without another bank that has ended or does not answer
+   * Has a frozen transfer sent to its bank after all, takes it out of the books, or books it as paid. Throws `not_found`,
+   * `too_early`, `conflict`, `certificate_dead`, and what asking a bank throws: what that has paid for the payment belongs in
+   * the books, whatever the ruling.
+   * @param anyway goes on without another bank that has ended, does not answer, or shows a transfer that does not fit
    */
   async rule(payment: Digest, ruling: Ruling, anyway = false): Promise<Ruled> {
     const { own, members } = this.#context.home
@@ -103,7 +115,7 @@ export class FrozenTransfers {
   async bookInstead(open: Settlement, paid: Paid): Promise<boolean> {
     if (this.#rebooked.has(open.transfer!)) return false
     // the payment's worth and user are not known until its vendor has presented it
-    if (open.vendorName === '' || !isShare(paid, open, open.withholdingBp)) return false
+    if (open.vendorName === '' || !isShare(paid, open)) return false
     const { store } = this.#context
     // no lost store has seen a later payment, so the other transfer reveals a thief
     if (store.payments.presented(open.payload)!.payment.time > store.recoveredAt()) return false
@@ -115,11 +127,11 @@ export class FrozenTransfers {
   }
 
   async #ruleOnBooked(settlement: Settlement, ruling: Ruling, anyway: boolean): Promise<Ruled> {
-    const { payload, transfer, perhapsPaidAt = [] } = settlement
-    const { bank } = transfer!.statement
+    const claim = this.#claimOf(settlement)
+    const { payload, bank } = claim
     // it may have been on its way when it was frozen
     await this.#outbox.whenSentTo(bank)
-    const paid = await this.#paidAtAny([bank, ...perhapsPaidAt], payload, ruling, anyway)
+    const paid = await this.#paidFor(claim, ruling, anyway)
     const ruled = paid ? 'paid_already' : ruling === 'pay' ? 'released' : 'cancelled'
     const blocks = ruled === 'released' ? undefined : await this.#blocksOf(payload)
     // another ruling may have come first
@@ -133,8 +145,8 @@ export class FrozenTransfers {
   async #ruleOnDoubted(payment: Digest, ruling: Ruling, anyway: boolean): Promise<Ruled> {
     const doubted = this.#context.money.doubtedApproval(payment)
     if (!doubted) throw notFrozen(payment)
-    const paid = ruling === 'pay' ? await this.#checkPayable(doubted, anyway) : undefined
-    const blocks = ruling === 'pay' ? await this.#blocksOf(payment) : undefined
+    const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#claimOf(doubted), ruling, anyway)
+    const blocks = ruling === 'cancel' ? undefined : await this.#blocksOf(payment)
     // another ruling may have come first
     if (!this.#doubted.takeOut(payment)) throw notFrozen(payment)
     await this.#context.write(blocks ? this.#doubted.pay(doubted, paid, blocks) : [this.#doubted.cancel(doubted)])
@@ -142,39 +154,48 @@ export class FrozenTransfers {
   }
 
   /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if a bank has paid another, or may have. */
-  async #checkPayable(doubted: DoubtedApproval, anyway: boolean): Promise<Paid | undefined> {
-    const { own } = this.#context.home
-    const { payload, perhapsPaidAt = [], vendorName } = doubted
-    this.#doubted.checkPayable(payload)
-    const paid = await this.#paidAtAny(perhapsPaidAt, payload, 'pay', anyway)
-    if (!paid || isShare(paid, doubted, own.withholdingBp)) return paid
-    const { bank, amount, payee } = paid.statement
-    throw new MupibError('conflict', `${bank} has already paid ${amount} to ${toHex(payee)} for this payment`, {
-      hint: `it pays only once: cancel this one, and pay what you still owe ${vendorName} by other means`,
+  async #checkPayable(claim: Claim, ruling: Ruling, anyway: boolean): Promise<Paid | undefined> {
+    this.#doubted.checkPayable(claim.payload)
+    const paid = await this.#paidFor(claim, ruling, anyway)
+    if (!paid || isShare(paid, claim) || this.#context.home.members.hasEnded('bank', paid.statement.bank)) return paid
+    const hint = `it pays only once: cancel this one, and pay what you still owe ${claim.vendorName} by other means`
+    throw new MupibError('conflict', paidText(paid), { hint })
+  }
+
+  /** Returns what was paid for a claim: by a bank's word, or by the operator's if the bank was removed. */
+  async #paidFor(claim: Claim, ruling: Ruling, anyway: boolean): Promise<Paid | undefined> {
+    const paid = await this.#askBanks(claim, anyway)
+    if (paid || ruling === 'cancel') return paid
+    const ended = claim.perhapsPaidAt?.find(bank => this.#context.home.members.hasEnded('bank', bank))
+    if (ruling === 'confirm') {
+      if (!ended)
+        throw new MupibError('conflict', 'no removed bank can have paid for this', { hint: 'pay or cancel it' })
+      return this.#settling.sign(claim.payload, claim.vendor, claim.amount, ended)
+    }
+    if (!ended || anyway) return undefined
+    throw new MupibError('conflict', `${ended} may have paid for this before it was removed`, {
+      hint: 'look in your last statement from there; if it has, use "frozen confirm", and otherwise add --anyway',
     })
   }
 
-  /** Returns what one of these banks or the auditor's own has paid for a payment. Throws if that may be unknown, and matters. */
-  async #paidAtAny(
-    banks: readonly string[],
-    payment: Digest,
-    ruling: Ruling,
-    anyway: boolean,
-  ): Promise<Paid | undefined> {
+  /** Returns what a bank says that it has paid for a claim. Throws if one does not say. */
+  async #askBanks(claim: Claim, anyway: boolean): Promise<Paid | undefined> {
     const { own, members } = this.#context.home
-    const hint = 'if your statement from that bank shows no transfer for this payment, add --anyway'
+    const ordered = [claim.bank, own.bank]
+    // not only those in doubt: a lost store may have had the same ruling carried out at any other
+    const others = claim.perhapsPaidAt ? members.all('bank').map(({ name }) => name) : []
+    const hint = 'if you know that the vendor was not paid there, add --anyway'
     let doubt: MupibError | undefined
-    for (const bank of new Set([...banks, own.bank])) {
-      if (members.hasEnded('bank', bank) && ruling === 'pay')
-        doubt ??= new MupibError('conflict', `${bank} may have paid for this before it was removed`, { hint })
+    for (const bank of new Set([...ordered, ...others]))
       try {
-        const paid = await this.#outbox.paidAt(bank, payment)
-        if (paid) return paid
+        const paid = await this.#outbox.paidAt(bank, claim.payload)
+        // any other bank can show what a thief has signed
+        if (paid && (ordered.includes(bank) || isShare(paid, claim))) return paid
+        if (paid) doubt ??= new MupibError('conflict', paidText(paid), { hint })
       } catch (error) {
         if (bank === own.bank || !(error instanceof MupibError)) throw error
         doubt ??= new MupibError(error.code, `${bank} does not say whether it has paid: ${error.message}`, { hint })
       }
-    }
     if (doubt && !anyway) throw doubt
     return undefined
   }
@@ -211,10 +232,13 @@ export class FrozenTransfers {
 }
 
 /** Returns whether a transfer gives a vendor its share of a payment, rounded up or down. Any other may be a thief's. */
-function isShare({ statement }: Paid, sale: Settlement | DoubtedApproval, withholdingBp: number): boolean {
+function isShare({ statement }: Paid, sale: Settlement | Claim): boolean {
   const isVendors = [sale.vendor, ...(sale.replacedKeys ?? [])].includes(toHex(statement.payee))
-  return isVendors && statement.amount > 0n && isRoundedShare(statement.amount, sale.worth, withholdingBp)
+  return isVendors && statement.amount > 0n && isRoundedShare(statement.amount, sale.worth, sale.withholdingBp)
 }
+
+const paidText = ({ statement: { bank, amount, payee } }: Paid): string =>
+  `${bank} has already paid ${amount} to ${toHex(payee)} for this payment`
 
 const notFrozen = (payment: Digest): MupibError =>
   new MupibError('not_found', `no transfer for payment ${payment} is frozen`, {

@@ -259,10 +259,10 @@ export class Outbox implements Sender {
     isAwaited = false
   }
 
-  /** Asks the banks, and settles. Returns how many orders stay open, except new ones and what a removed bank owes. */
+  /** Asks the banks, and settles. Returns how many orders stay open, except new ones and those at a removed bank that await no ruling. */
   async flush(): Promise<number> {
     const open = (): object[] => [
-      ...this.openTransfers(),
+      ...this.openTransfers().filter(order => this.#isFrozen(order) || !this.#isStranded(order.transfer!.statement)),
       ...this.openRedemptions().filter(order => !this.#isStranded(order)),
     ]
     const before = open()

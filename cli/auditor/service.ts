@@ -139,7 +139,7 @@ function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperation
   server.get<ByUser>('/risk/:user', request => operations.riskOf(request.params.user))
   server.get('/books', operatorScan, () => operations.books())
   server.get('/frozen', operatorScan, () => operations.frozen())
-  for (const ruling of ['pay', 'cancel'] as const)
+  for (const ruling of ['pay', 'cancel', 'confirm'] as const)
     server.post<ByDigest>(`/frozen/:digest/${ruling}`, ({ params, body }) => {
       const fields = new FieldReader(body ?? {}, 'the ruling', 'bad_input')
       const anyway = fields.boolean('anyway', false)

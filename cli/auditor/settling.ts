@@ -89,7 +89,7 @@ export class Settling {
     const vendor = toHex(taken.vendor)
     const { totals, transfer: amount } = settlePayment(this.#totals.get(vendor) ?? emptyTotals, worth, withholdingBp)
     const due = exactShareOf(worth, withholdingBp)
-    const transfer = amount > 0n ? this.#sign(payload, vendor, amount) : undefined
+    const transfer = amount > 0n ? this.sign(payload, vendor, amount) : undefined
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
     // an old copy holds payments that the lost store went on to settle
     const perhapsPaidAt = transfer && unaskedAbout(this.#context, payment.time)
@@ -131,33 +131,34 @@ export class Settling {
     const isFair = perhapsPaid && isRoundedShare(perhapsPaid.amount, worth, withholdingBp)
     const amount = isFair ? perhapsPaid.amount : wholeShareOf(worth, withholdingBp)
     if (!vendor || amount === 0n) return undefined
-    return this.#sign(payload, perhapsPaid ? toHex(perhapsPaid.payee) : vendor, amount, perhapsPaid?.bank)
+    return this.sign(payload, perhapsPaid ? toHex(perhapsPaid.payee) : vendor, amount, perhapsPaid?.bank)
   }
 
   /** Orders a frozen transfer again, as one that the auditor stands by: at its present bank if the other was removed. */
   release(frozen: Settlement): Change {
     const { bank, amount } = frozen.transfer!.statement
     const isStranded = this.#context.home.members.hasEnded('bank', bank)
-    const transfer = isStranded ? this.#sign(frozen.payload, frozen.vendor, amount) : frozen.transfer
+    const transfer = isStranded ? this.sign(frozen.payload, frozen.vendor, amount) : frozen.transfer
     return this.#putLate({ ...frozen, ...undoubted, transfer }, undefined, true)
   }
 
   /**
    * Takes an open transfer out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
-   * the payment, which is ordered again because the bank may have lost it since. Otherwise a transfer of nothing is
-   * ordered, which the bank remembers even if this store is lost.
+   * the payment, which is ordered again because the bank may have lost it since, unless it was removed. Otherwise a
+   * transfer of nothing is ordered, which the bank remembers even if this store is lost.
    */
   replace(open: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
-    const { money } = this.#context
-    const transfer = paid ?? this.#sign(open.payload, open.vendor, 0n)
-    const { amount, payee } = transfer.statement
+    const { home, money } = this.#context
+    const transfer = paid ?? this.sign(open.payload, open.vendor, 0n)
+    const { bank, amount, payee } = transfer.statement
     const vendor = toHex(payee)
     const less = this.#totalsWith(open.vendor, -open.transfer!.statement.amount)
     this.#totals.set(open.vendor, less)
     // the fraction stays, because later transfers may have paid it
     const due = open.due + (amount - open.transfer!.statement.amount) * 10_000n
     const settlement = { ...open, vendor, due, transfer, ...undoubted }
-    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), true)
+    const isOpen = !home.members.hasEnded('bank', bank)
+    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), isOpen)
     return {
       operations: [
         money.putVendorTotals(open.vendor, less),
@@ -187,12 +188,8 @@ export class Settling {
     return this.#recent.get(payload) ?? this.#context.money.settlement(payload)
   }
 
-  #sign(
-    payload: Digest,
-    vendor: string,
-    amount: bigint,
-    bank = this.#context.home.own.bank,
-  ): SignedStatement<Transfer> {
+  /** Signs a transfer of minor units to a key in hex. It is neither stored nor ordered. */
+  sign(payload: Digest, vendor: string, amount: bigint, bank = this.#context.home.own.bank): SignedStatement<Transfer> {
     const { network, fingerprint: signer, key } = this.#context.home
     const heading = { network, signer, payload, time: Date.now() }
     return signStatement({ kind: 'transfer', ...heading, bank, payee: bytesOfHex(vendor), amount }, key)
