@@ -23,6 +23,7 @@ let world: PartyWorld
 let second: Bank
 let auditor: Auditor
 let kiosk: ServedTill
+let firstPayment: Digest
 let payment: Digest
 
 // The first bank pays the kiosk 8 for two sales, which are in no block yet. The share of the second is rounded up from 0.8.
@@ -36,7 +37,7 @@ beforeEach(async () => {
   await wallet.withdraw(10)
   await world.restartBank(keepCopy)
   kiosk = await world.till('kiosk', { bank: 'bank-2' })
-  await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 9n })
+  firstPayment = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 9n })).entry.digest
   payment = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 1n })).entry.digest
   await auditor.outbox.settled()
   await kiosk.stop()
@@ -48,11 +49,11 @@ const received = (): bigint[] =>
 
 const move = () => writeHome(world.net, 'auditor', { bank: 'bank-2', services: '../services.json' })
 
-/** Returns a function that brings the first bank back. */
-function hideBank(): () => void {
-  const url = world.urlOf('bank')
-  world.address('bank', 'http://127.0.0.1:1')
-  return () => world.address('bank', url)
+/** Returns a function that brings the bank back. */
+function hideBank(name = 'bank'): () => void {
+  const url = world.urlOf(name)
+  world.address(name, 'http://127.0.0.1:1')
+  return () => world.address(name, url)
 }
 
 /** The auditor recovers at the second bank, and the kiosk brings its sales back. */
@@ -74,6 +75,16 @@ async function bringSales(): Promise<void> {
   const { stop } = await world.openTill(kiosk.till.home.dir)
   await eventually(() => expect(bring).toHaveResolved(), 10_000)
   await stop()
+}
+
+async function sellToBob(price: bigint, afterWithdrawal?: () => unknown): Promise<Digest> {
+  const wallet = await world.wallet('bob', 10)
+  await wallet.withdraw(10)
+  afterWithdrawal?.()
+  const { stop } = await world.openTill(kiosk.till.home.dir)
+  const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price })
+  await stop()
+  return entry.digest
 }
 
 async function expectSettled(balances: readonly bigint[]): Promise<void> {
@@ -213,13 +224,47 @@ it('keeps its doubt although the bank answers a second recovery', async () => {
   await expectFrozen()
 })
 
-it('has the same doubt if nothing tells it that it has lost a store', async () => {
+it.for(['there', 'away'])('has the same doubt if nothing tells it of its loss, and its bank is %s', async state => {
+  const { till, stop } = await world.openTill(kiosk.till.home.dir)
+  const { given, presentation, authorization } = till.sale(firstPayment)
+  await stop()
+  endMember(world.net, 'bank')
+  move()
+  const bringBack = state === 'away' ? hideBank('bank-2') : undefined
+  auditor = await world.restartAuditor(wipe)
+  const shown = { authorization: statementToJson(authorization!), transfer: undefined }
+  await auditor.intake.present({ ...given, presentation, shown }, till.home.certificate)
+  bringBack?.()
+  await expectFrozen()
+})
+
+it('has it about a payment from that time which is settled in the ordinary way, like one that waits in a copy', async () => {
+  auditor = await world.restartAuditor(move)
+  await auditor.context.write([{ operations: [auditor.context.store.putUnasked('bank', Number.MAX_SAFE_INTEGER)] }])
+  await sellToBob(9n)
+  await expectFrozen()
+})
+
+it('has it about an ended bank that its config still names', async () => {
+  endMember(world.net, 'bank')
+  auditor = await world.restartAuditor(wipe)
+  expect(unaskedAbout(auditor.context, 1)).toEqual(['bank', 'bank-2'])
+})
+
+it.for([
+  ['same', 'paid_already'],
+  ['new', 'released'],
+] as const)('hears from a third bank what the lost store has signed, with the %s key: %s', async ([key, ruled]) => {
+  const [third, lost] = [await world.addBank('bank-3'), auditor.home]
+  await auditor.flush()
   endMember(world.net, 'bank')
   hideTransfers()
-  move()
-  auditor = await world.restartAuditor(wipe)
-  await bringSales()
-  await expectFrozen()
+  await recover(key)
+  const frozen = await expectFrozen()
+  const { statement } = auditor.context.money.settlement(frozen)!.transfer!
+  const shown = signStatement({ ...statement, bank: 'bank-3', signer: lost.fingerprint }, lost.key)
+  vi.spyOn(third, 'transfersOf').mockResolvedValue([shown])
+  expect(await auditor.frozen.rule(frozen, 'pay', true)).toBe(ruled)
 })
 
 it('does not let a transfer for one unasked bank, under a revoked key, speak for another', async () => {
@@ -252,12 +297,7 @@ it('is not kept from paying by a bank that stays away', async () => {
 })
 
 it('lets its operator pay elsewhere what was open when its bank ended, and flushes without the rest', async () => {
-  const wallet = await world.wallet('bob', 10)
-  await wallet.withdraw(10)
-  hideBank()
-  const { stop } = await world.openTill(kiosk.till.home.dir)
-  const { digest } = (await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 5n })).entry
-  await stop()
+  const digest = await sellToBob(5n, hideBank)
   await auditor.flush()
   endMember(world.net, 'bank')
   auditor = await world.restartAuditor(() => {})

@@ -87,7 +87,7 @@ export class FrozenTransfers {
       return { ...row, bank, withholdingBp, amount: wholeShareOf(row.worth, withholdingBp) }
     }
     const { bank, amount } = row.transfer!.statement
-    const perhapsPaidAt = members.hasEnded('bank', bank) ? [...(row.perhapsPaidAt ?? []), bank] : row.perhapsPaidAt
+    const perhapsPaidAt = members.hasEnded('bank', bank) ? [...new Set(row.perhapsPaidAt).add(bank)] : row.perhapsPaidAt
     return { ...row, bank, amount, perhapsPaidAt }
   }
 
@@ -166,7 +166,10 @@ export class FrozenTransfers {
   async #paidFor(claim: Claim, ruling: Ruling, anyway: boolean): Promise<Paid | undefined> {
     const paid = await this.#askBanks(claim, anyway)
     if (paid || ruling === 'cancel') return paid
-    const ended = claim.perhapsPaidAt?.find(bank => this.#context.home.members.hasEnded('bank', bank))
+    // its own bank may have been removed during the ruling
+    const ended = [claim.bank, ...(claim.perhapsPaidAt ?? [])].find(bank =>
+      this.#context.home.members.hasEnded('bank', bank),
+    )
     if (ruling === 'confirm') {
       if (!ended)
         throw new MupibError('conflict', 'no removed bank can have paid for this', { hint: 'pay or cancel it' })
@@ -189,8 +192,7 @@ export class FrozenTransfers {
     for (const bank of new Set([...ordered, ...others]))
       try {
         const paid = await this.#outbox.paidAt(bank, claim.payload)
-        // any other bank can show what a thief has signed
-        if (paid && (ordered.includes(bank) || isShare(paid, claim))) return paid
+        if (paid && (ordered.includes(bank) || this.#isCredible(paid, claim))) return paid
         if (paid) doubt ??= new MupibError('conflict', paidText(paid), { hint })
       } catch (error) {
         if (bank === own.bank || !(error instanceof MupibError)) throw error
@@ -198,6 +200,13 @@ export class FrozenTransfers {
       }
     if (doubt && !anyway) throw doubt
     return undefined
+  }
+
+  /** A bank that was not ordered to pay can show whatever a thief has signed. */
+  #isCredible(paid: Paid, claim: Claim): boolean {
+    const { bank, signer } = paid.statement
+    const isRetired = this.#context.home.members.isRetired(signer, Date.now())
+    return isShare(paid, claim) && (!isRetired || claim.perhapsPaidAt?.includes(bank) === true)
   }
 
   /** Returns the blocks whose books count the transfer, and all that were being decided during the search. */

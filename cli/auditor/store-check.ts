@@ -53,7 +53,8 @@ export class StoreCheck {
       throw behind('this store was found to be behind, and no recovery has finished')
     if (!(await this.#askOwnBank())) {
       context.uncheckedUpTo = Date.now() + home.genesis.timing.driftMs
-      await context.write([{ operations: [store.putUncheckedSince(store.uncheckedSince() ?? Date.now())] }])
+      const unchecked = store.putUncheckedSince(store.uncheckedSince() ?? Date.now())
+      await context.write([{ operations: [unchecked, ...this.#putUnasked()] }])
       this.#keepAsking(bankMsMax, () => this.#askOwnBank())
     }
     // The auditor may have had its account there. Their silence holds nothing up, since any bank could keep silent.
@@ -77,24 +78,29 @@ export class StoreCheck {
     const since = store.uncheckedSince()
     // what was signed since then may hide the lost ones
     if (!(await this.#ask(home.own.bank, since === undefined ? [anyTime] : [since, anyTime]))) return false
-    // A new store may replace a lost one all the same, and a bank that has ended vouches for none. A bank that answers has
-    // about the same clock, so this refuses no payments for long.
-    const mayBeLost = !store.recovery() || home.members.hasEnded('bank', home.own.bank)
     const operations = [
       ...(since === undefined ? [] : [store.putUncheckedSince(undefined)]),
-      ...(mayBeLost ? this.#putPossibleLoss() : []),
+      // a bank that answers has about the same clock, so this refuses no payments for long
+      ...(this.#mayBeLost() ? [store.putRecovery({ at: Date.now(), isComplete: true })] : []),
+      ...this.#putUnasked(),
     ]
     if (operations.length > 0) await context.write([{ operations }])
     context.uncheckedUpTo = 0
     return true
   }
 
-  /** Does what a recovery does that finds nothing, and has asked no other bank. */
-  #putPossibleLoss(): WriteOp[] {
+  /** A new store may replace a lost one all the same, and a bank that has ended vouches for none. */
+  #mayBeLost(): boolean {
     const { store, home } = this.#context
-    const at = Date.now()
+    return !store.recovery() || home.members.hasEnded('bank', home.own.bank)
+  }
+
+  /** Notes the banks that a start does not wait for, if they may have paid for a lost store. */
+  #putUnasked(): WriteOp[] {
+    const { store, home } = this.#context
+    if (!this.#mayBeLost()) return []
     const unasked = home.members.all('bank').filter(({ name, hasEnded }) => hasEnded || name !== home.own.bank)
-    return [store.putRecovery({ at, isComplete: true }), ...unasked.map(({ name }) => store.putUnasked(name, at))]
+    return unasked.map(({ name }) => store.putUnasked(name, store.uncheckedSince() ?? Date.now()))
   }
 
   /** Asks a bank for its newest transfers from before each of these times. Returns whether it has answered, or never will. Throws `store_behind`. */
