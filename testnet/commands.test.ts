@@ -171,9 +171,11 @@ test(
     const byBank = await leftOut()
     fs.rmSync(damaged)
     await mupib('--dir', dir, 'authority', 'end', 'bank')
+    const newUser = await mupib('--dir', dir, 'user', 'create', 'alice')
     await succeed('--dir', dir, 'testnet', 'down')
     const byAuthority = await leftOut()
     await succeed('--dir', dir, 'testnet', 'down')
+    expect(newUser.errors).toContain('bank was removed')
     expect(byBank).toEqual([0, ['auditor', 'vendor-1']])
     expect(byAuthority).toEqual([0, ['bank', 'auditor', 'vendor-1']])
   },

@@ -11,6 +11,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { createAmount } from '../../proto/money.ts'
 import { derToPem } from '../../proto/pem.ts'
 import { writeKeyFile } from '../shared/files.ts'
+import { Members } from '../shared/members.ts'
 import { readRunFile } from '../shared/run-file.ts'
 import { decideBlock } from '../testing/bank.ts'
 import { payWith } from '../testing/homes.ts'
@@ -62,7 +63,7 @@ it('a user buys from a vendor at the command line, with processes that come and 
   expect(json(await at('user', 'create', 'carol', '--auditor', 'auditor-2'))).toMatchObject({ auditor: 'auditor-2' })
   expect((await at('user', 'create', 'carol', '--auditor', 'auditor')).errors).toContain('holds a wallet already')
   expect((await run('user', 'create', 'dave', '--dir', path.join(net.dir, 'users'))).errors).toContain('no network in')
-  expect(() => settingsFor({ ...net.genesis, members: [] }, {})).toThrow('this network has no bank')
+  expect(() => settingsFor(new Members({ members: [] }), {})).toThrow('this network has no bank')
   for (const name of ['nobody', 'bank'])
     expect((await at('user', 'create', 'dave', '--auditor', name)).exitCode).not.toBe(0)
   expect(fs.readdirSync(path.join(net.dir, 'users')).sort()).toEqual(['bob', 'carol'])

@@ -75,8 +75,8 @@ function addMaking(user: Command): void {
     .command('create <name>')
     .description('make a wallet in users/NAME of a network; its authority issues the certificate where it is at hand')
     .option('--network <dir>', "the network's directory (default: --dir)")
-    .option('--bank <name>', 'where the user has an account (default: the first in genesis)')
-    .option('--auditor <name>', "who takes the user's payments (default: the first in genesis)")
+    .option('--bank <name>', 'where the user has an account (default: the first that was not removed)')
+    .option('--auditor <name>', "who takes the user's payments (default: the first that was not removed)")
     .examples('mupib user create alice --network .mupib', 'mupib user create bob --auditor auditor-2')
     .does(async (output, name: string, { network, ...chosen }: CreateOptions) => {
       const { createWallet } = await operationsModule()

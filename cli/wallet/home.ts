@@ -6,9 +6,9 @@ import { makeFolder } from '../../node/storage/folders.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Genesis } from '../../proto/genesis.ts'
 import { openPartyHome, partyConfigFile, readCertificateFile } from '../shared/actor-home.ts'
 import { besideFile, createKeyFile, readConfig, statOf, writeAtomic } from '../shared/files.ts'
+import type { Members } from '../shared/members.ts'
 import { toJson } from '../shared/output.ts'
 import type { WalletHome, WalletSettings } from './wallet.ts'
 
@@ -79,13 +79,16 @@ export function writeHome({ folder, genesisFile, seed, certificate, settings }: 
   })
 }
 
-/** Returns the settings of a new wallet. Bank and auditor default to the first in genesis. Throws `usage`. */
-export function settingsFor(genesis: Genesis, chosen: Partial<WalletSettings>): WalletSettings {
+/** Returns the settings of a new wallet. Bank and auditor default to the first that has not ended. Throws `usage`, `certificate_dead`, `bad_genesis`. */
+export function settingsFor(members: Members, chosen: Partial<WalletSettings>): WalletSettings {
   const nameOf = (role: 'bank' | 'auditor'): string => {
-    const name = chosen[role] ?? genesis.members.find(candidate => candidate.role === role)?.name
+    const known = members.all(role)
+    const name = chosen[role] ?? (known.find(({ hasEnded }) => !hasEnded) ?? known[0])?.name
     if (name === undefined) throw new MupibError('bad_genesis', `this network has no ${role}`)
-    const other = genesis.members.find(member => member.name === name)?.role ?? role
-    if (other !== role) throw new MupibError('usage', `${name} is no ${role}, but the network's ${other}`)
+    if (members.hasEnded(role, name))
+      throw new MupibError('certificate_dead', `${name} was removed`, { hint: `name another with --${role}` })
+    const other = role === 'bank' ? 'auditor' : 'bank'
+    if (members.find(other, name)) throw new MupibError('usage', `${name} is no ${role}, but the network's ${other}`)
     return name
   }
   return { bank: nameOf('bank'), auditor: nameOf('auditor') }

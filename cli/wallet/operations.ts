@@ -15,6 +15,7 @@ import { naming } from '../bank/errors.ts'
 import { quoted } from '../shared/advice.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { parseJsonFile, readBytes, readConfig, statOf, writeOnce } from '../shared/files.ts'
+import { Members } from '../shared/members.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { backupText, fillStore, readBackup } from './backup.ts'
 import { isOpenEntry } from './entries.ts'
@@ -87,7 +88,7 @@ export async function createWallet(
     throw new MupibError('bad_genesis', `there is no network in ${network}`, {
       hint: 'name its directory with --dir, or make one with "mupib testnet up"',
     })
-  const settings = settingsFor(readGenesis(genesisFile), chosen)
+  const settings = settingsFor(await membersOf(network, genesisFile), chosen)
   // genesis lacks members that were admitted later, so a chosen name is looked up among the addresses
   for (const role of ['bank', 'auditor'] as const)
     if (chosen[role] !== undefined) serviceNamed(join(network, 'services.json'), chosen[role], role)
@@ -132,6 +133,14 @@ async function checkNameFree(network: string, name: string, key: Uint8Array | un
     throw new MupibError('name_taken', `there is a user ${name} already, whose wallet is elsewhere`, {
       hint: `choose another name; to replace that user's key: mupib authority issue ${name} --role user --out NEW`,
     })
+}
+
+/** Returns the members as the authority's folder has them if it is here, and otherwise those of genesis. */
+async function membersOf(dir: string, genesisFile: string): Promise<Members> {
+  if (!statOf(join(dir, 'authority', 'key.json'))) return new Members(readGenesis(genesisFile))
+  const { openAuthorityHome } = await import('../authority/home.ts')
+  const { registeredMembers } = await import('../authority/records.ts')
+  return registeredMembers(openAuthorityHome({ dir }))
 }
 
 function passphraseOf(file: string | undefined): string | undefined {
