@@ -204,7 +204,7 @@ export class MemberNews {
       const cause = failures[at]
       if (cause && isMember(source))
         throw new MupibError('unreachable', `${source.name} has not told whether a key was revoked: ${cause.message}`, {
-          hint: 'try again later',
+          hint: `try again later; if it was removed, name another ${source.role} in config.json`,
           cause,
         })
     }
