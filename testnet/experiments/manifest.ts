@@ -170,8 +170,8 @@ const actions = {
   changeAuditor: plain,
   /** Honest users have no money at their banks until the fault ends. */
   emptyAccounts: plain,
-  /** The authority ends an auditor's membership for good. */
-  remove: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
+  /** The authority ends a membership for good. Whoever names a removed bank then names the first. */
+  remove: z.strictObject({ member: z.enum(['bank-2', 'auditor-2', 'auditor-3', 'auditor-4']) }),
   /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
   join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
 } as const

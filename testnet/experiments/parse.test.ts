@@ -255,6 +255,11 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
+      'a bank that is removed, although a new key needs an account there',
+      'network: {banks: 2}\nfaults:\n  - remove: {member: bank-2}\n  - admit: {member: vendor-1}',
+      ['3:13 faults[0].remove: a run with admit needs all its banks (leave out one of the two)'],
+    ],
+    [
       'a bank that is emptied',
       'faults:\n  - wipe: {nodes: bank}',
       [

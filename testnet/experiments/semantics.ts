@@ -137,6 +137,19 @@ function emptiedBanksIn(fault: Fault, at: number): Flaw[] {
   return [{ path: ['faults', at, 'wipe'], message, hint: 'write oldSnapshot, or name other processes' }]
 }
 
+/** A run opens accounts at every bank, and reads channels from their bank's books. */
+function removedBanksIn(fault: Fault, at: number, { faults, load }: Manifest): Flaw[] {
+  if (fault.action !== 'remove' || fault.member !== 'bank-2') return []
+  const other = faults.find(one =>
+    one.action === 'admit'
+      ? !/^(bank|auditor)/.test(one.member)
+      : ['join', 'stealKey', 'emptyAccounts'].includes(one.action),
+  )
+  const needy = load.channels ? 'channels' : other?.action
+  const path = ['faults', at, 'remove']
+  return needy ? [{ path, message: `a run with ${needy} needs all its banks`, hint: 'leave out one of the two' }] : []
+}
+
 /** Nobody can change to what is not there. */
 function choicesFor({ action }: Fault, at: number, { network }: Manifest): Flaw[] {
   const kind = action === 'changeBank' ? 'banks' : action === 'changeAuditor' ? 'auditors' : undefined
@@ -326,6 +339,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
       ...periodsOf(fault, at),
       ...newcomersIn(fault, at, newcomersOf(manifest)),
       ...emptiedBanksIn(fault, at),
+      ...removedBanksIn(fault, at, manifest),
       ...choicesFor(fault, at, manifest),
       ...idleIn(fault, at, manifest),
       ...unknownNames(named, known),

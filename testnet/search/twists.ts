@@ -167,30 +167,40 @@ export function withKeyAndStoreLost(seed: number, plain: Manifest): Manifest {
 /** From this seed on, schedules have `withBankLeft` in place of the twists. */
 export const banksLeftFrom = 5_500_000
 
-/** An auditor moves to another bank, and then loses its store, mostly with its key and while the former bank is away. */
+/** From this seed on, the bank that was left is removed. */
+const banksRemovedFrom = 5_750_000
+
+/** An auditor moves to another bank, and then mostly loses its store, often with its key. The former bank is away or removed. */
 export function withBankLeft(seed: number, plain: Manifest): Manifest {
   if (isSlowRun(plain)) return plain
   const random = new Random(seed).fork(100)
   const { network, load, phases } = plain
   const others = plain.faults.filter(fault => !partyHitBy(fault) && fault.action !== 'oldWallet')
-  // a till that has missed an answer during the move, and not asked again yet, would be paid twice
-  const at = phases.faults + pauses.capMs
+  const isRemoved = seed >= banksRemovedFrom
+  const at = phases.faults
+  const move: Fault = { ...once, at: random.below(at >> 1), action: 'changeBank', party: 'auditor' }
+  const leaving: Fault[] = isRemoved
+    ? [
+        // it has come back in time, or is taken by surprise
+        { ...move, at: 0, lasts: random.chance(0.5) ? at - 100 : undefined },
+        { ...once, at, action: 'remove', member: 'bank-2' },
+      ]
+    : [move, { ...once, at, lasts: random.pick([500, 2_000, 4_000]), action: 'kill', nodes: ['bank'] }]
   const rekeying = (['revoke', 'admit'] as const).map((action): Fault => ({ ...once, at, action, member: 'auditor' }))
-  const absence: Fault = { ...once, at, action: 'kill', nodes: ['bank'] }
-  const faults: Fault[] = [
-    ...onceEach(others, phases.faults),
-    { ...once, at: 0, action: 'changeBank', party: 'auditor' },
-    ...(random.chance(0.7) ? [absence] : []),
-    ...(random.chance(0.7) ? rekeying : []),
-    // so would one whose payment is pending in an old copy (docs/decisions/lost-stores.md)
-    { ...once, at: at + 1_000, lasts: 300, action: 'wipe', nodes: ['auditor'], rejoin: true },
-  ]
+  const action = random.pick(['wipe', 'oldSnapshot'] as const)
+  const loss: Fault = { ...once, at: at + random.below(1_000), lasts: 300, action, nodes: ['auditor'], rejoin: true }
   return withTimeToRecover({
     ...plain,
     network: { ...network, banks: 2 },
-    load: { ...load, probes: 1 },
+    // the checks of channels need their bank's books
+    load: { ...load, probes: 1, channels: isRemoved ? undefined : load.channels },
     phases: { ...phases, warmUp: 1_500, faults: at + 5_000 },
-    faults,
+    faults: [
+      ...onceEach(others, at).filter(fault => !(isRemoved && /till|client/.test(JSON.stringify(fault)))),
+      ...leaving,
+      ...(random.chance(0.5) ? rekeying : []),
+      ...(!isRemoved || random.chance(0.8) ? [loss] : []),
+    ],
   })
 }
 

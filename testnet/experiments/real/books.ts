@@ -34,7 +34,10 @@ interface AuditorBooks {
 }
 
 interface Flushed {
-  readonly outbox: { readonly transfers: { readonly open: number }; readonly redemptions: { readonly open: number } }
+  readonly outbox: {
+    readonly transfers: { readonly open: number }
+    readonly redemptions: { readonly open: number; readonly stranded?: number }
+  }
 }
 
 /** What somebody has paid for tokens, by the banks' books, and got, by the wallets'. */
@@ -50,6 +53,8 @@ interface Buyer {
 export interface BooksSeen {
   /** Of the ledger, before they were read. An auditor that stops may still send a sale that a till has brought back. */
   readonly height: number
+  /** Those that were not removed. Only their tokens are counted. */
+  readonly banks: readonly string[]
   readonly issued: readonly BankRow[]
   /** Orders that are open for their users, although the bank has filled them. */
   readonly filled: ReadonlySet<string>
@@ -66,7 +71,9 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
     [...network.auditors.values()].map(async auditor => {
       try {
         const told = await atMost(limitMs, auditor<Flushed>('POST', '/flush', {}))
-        return told !== undefined && told.outbox.transfers.open + told.outbox.redemptions.open === 0
+        if (!told) return false
+        const { transfers, redemptions } = told.outbox
+        return transfers.open === 0 && redemptions.open === (redemptions.stranded ?? 0)
       } catch (error) {
         if (!(error instanceof MupibError) || error.code === 'bug') throw error
         return false
@@ -219,7 +226,7 @@ export async function readBooks(
     abandonedTokens(network, honest, excused.doubted),
     buyersOf(network, honest, issued),
   ])
-  return { issued, filled, abandoned, buyers, accounts, insurance }
+  return { banks: [...network.banks.keys()], issued, filled, abandoned, buyers, accounts, insurance }
 }
 
 interface ShownBlock {
@@ -264,7 +271,7 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
 
 /** Counts every token where its holder, the bank or the ledger has it. `stolen` are the records of thieves. */
 export function countMoney(
-  { height, issued: listed, filled, abandoned, buyers, accounts, insurance }: BooksSeen,
+  { height, banks, issued: listed, filled, abandoned, buyers, accounts, insurance }: BooksSeen,
   { records, consumed, returned, late }: StoredChain,
   holders: readonly Shopper[],
   stolen: ReadonlySet<string>,
@@ -274,7 +281,9 @@ export function countMoney(
   const expired = new Set(
     issued.filter(row => row.expired > 0).map(({ bank, publication }) => `${bank}-${publication}`),
   )
-  const isBooked = (serial: string): boolean => expired.has(serial.slice(0, serial.lastIndexOf('-')))
+  const isCounted = (serial: string): boolean => banks.includes(serial.replace(/-\d+-\d+$/, ''))
+  const isBooked = (serial: string): boolean =>
+    !isCounted(serial) || expired.has(serial.slice(0, serial.lastIndexOf('-')))
   // the bank books a publication only once auditors have had time to redeem
   const unbooked = [...late].filter(serial => !isBooked(serial))
   const gone = {
@@ -293,7 +302,9 @@ export function countMoney(
   // of what was spent, the bank has kept what nobody redeemed in time
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
   const paid = sum(row => (row.expired > 0 ? 0 : row.redeemed))
-  const published = records.filter(({ kind, refusal }) => kind === 'publication' && refusal === undefined)
+  const published = records.filter(
+    ({ kind, signer, refusal }) => kind === 'publication' && banks.includes(signer) && refusal === undefined,
+  )
   const thieves = published.filter(({ digest }) => stolen.has(digest)).length
   // a bank that dies before it publishes an order waits to be asked again, and a revoked user never asks
   const unasked = Math.min(filled.size, Math.max(0, listed.length - published.length))
@@ -305,7 +316,7 @@ export function countMoney(
   const known = [
     ['the banks have paid for the tokens that auditors have had consumed', Math.max(owed, Math.min(paid, due)), paid],
     ...buyers.map(({ name, paid, serials, tokenValue }) => {
-      const kept = BigInt(serials.filter(serial => !returned.has(serial)).length)
+      const kept = BigInt(serials.filter(serial => isCounted(serial) && !returned.has(serial)).length)
       return [`${name} has paid for the tokens that it did not give back`, kept * tokenValue, paid] as const
     }),
     ['the banks know their publications', published.length + unasked, listed.length],

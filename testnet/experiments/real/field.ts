@@ -72,7 +72,7 @@ export class Field {
   readonly robbed = new Set<string>()
   /** What faults leave to do once all payments are answered. */
   readonly lastSteps: (() => Promise<void>)[] = []
-  /** Auditors that are no members any more, and whose books nobody can read. */
+  /** Banks and auditors that are no members any more, and whose books nobody can read. */
   readonly removed = new Set<string>()
   /** Vendors with a new key and auditors that have joined: their accounts were opened during the run. */
   readonly newAccounts = new Set<Actor>()

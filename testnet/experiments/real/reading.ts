@@ -27,6 +27,7 @@ import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from '.
 import { drainChannels, readChannels } from './channel-load.ts'
 import type { RealRun } from './engine.ts'
 import { votingLimitMs } from './healing.ts'
+import { checkRemovedBank, type RemovedBank, readRemovedBank, ruleOn, ruleOnPerhapsPaid } from './removed-banks.ts'
 import { readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
 
 /** Bounds for failure only, in milliseconds. */
@@ -41,7 +42,8 @@ const bookReadsMax = 4
 const bookPauseMs = 2_000
 
 function marketOf({ market, field }: RealRun): Market {
-  return { ...market, auditors: new Map([...market.auditors].filter(([name]) => !field.removed.has(name))) }
+  const left = (all: Market['banks']) => new Map([...all].filter(([name]) => !field.removed.has(name)))
+  return { ...market, banks: left(market.banks), auditors: left(market.auditors) }
 }
 
 /** Returns the tills that still wait for an auditor when every payment has had its time. */
@@ -113,7 +115,7 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   if (!isIdle) leave(['some payments stay open', ...purchases.honest.flatMap(user => user.unfinished())].join('; '))
   if (isIdle) for (const till of await tillsWithOpenSales(run)) leave(`${till} has open sales`)
   if (run.field.removed.size > 0 && !(await atMost(drainLimitMs, purchases.whenDecided())))
-    leave('payments through a removed auditor stay open')
+    leave('business with a removed member stays open')
   if (channels) {
     progress('channels come to their ends')
     if (!(await drainChannels(run, channels))) leave('some channels stay open')
@@ -123,6 +125,8 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
     })
   }
   for (const step of isDeciding ? run.field.lastSteps : []) await step().catch(error => leave(unlessBug(error).message))
+  const removed = await readRemovedBank(run.field)
+  await ruleOnPerhapsPaid(marketOf(run), run.field, removed).catch(error => leave(unlessBug(error).message))
   let isFlushed = isDeciding && (await flushAll(marketOf(run)))
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
   // a till may still bring back a lost sale, whose tokens stay unchecked while they are queued
@@ -140,11 +144,11 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   const since = recorder.now - Date.now()
   for (const { at, ...verdict } of await readVerdicts(marketOf(run))) recorder.see(verdict, at + since)
   if (!isFlushed) return leave('an auditor has open transfers: the books are not counted')
-  return agreedBooks(run).catch(error => leave(`the books are not counted: ${unlessBug(error).message}`))
+  return agreedBooks(run, removed).catch(error => leave(`the books are not counted: ${unlessBug(error).message}`))
 }
 
 /** Has operators pay the approvals that their auditors doubt, if they have reason to. */
-async function payDoubted(run: RealRun): Promise<void> {
+async function payDoubted(run: RealRun, removed: RemovedBank | undefined): Promise<void> {
   const { faults, load } = run.manifest
   for (const [name, auditor] of marketOf(run).auditors) {
     if (!changesCertificate(faults, name) || !faults.some(fault => isLossOf(name, fault) || isImpostorOf(name, fault)))
@@ -154,7 +158,7 @@ async function payDoubted(run: RealRun): Promise<void> {
     // they cannot be paid sooner
     if (doubted.length > 0) await pause(load.deadline + signingMsMax, run.signal)
     for (const { payment } of doubted) {
-      await auditor('POST', `/frozen/${payment}/pay`, {})
+      await ruleOn(auditor, payment, removed)
       run.recorder.see({ type: 'doubted', payment })
     }
   }
@@ -172,7 +176,7 @@ function disputedSales({ field, recorder }: RealRun): Set<string> {
 }
 
 /** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
-async function agreedBooks(run: RealRun): Promise<BooksSeen> {
+async function agreedBooks(run: RealRun, removed: RemovedBank | undefined): Promise<BooksSeen> {
   const { lost, purchases, signal } = run
   for (let attempt = 1; ; attempt++) {
     const height = run.observer.blocks.reduce((most, block) => Math.max(most, block.height), 0)
@@ -186,11 +190,14 @@ async function agreedBooks(run: RealRun): Promise<BooksSeen> {
     // nobody gives a till its sales back
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...lost].some(till => name.startsWith(`${till} has delivered`))
-    const books = { ...all, height, accounts: all.accounts.filter(account => !isLost(account)) }
+    const accounts = all.accounts.filter(account => !isLost(account))
+    if (removed) accounts.push(...(await checkRemovedBank(marketOf(run), run.field, removed)))
+    const books = { ...all, height, accounts }
     const isAgreed = books.accounts.every(({ left, right, fault }) => left === right && fault === undefined)
     if (isAgreed || attempt === bookReadsMax) return books
     await pause(bookPauseMs, signal)
-    await payDoubted(run)
+    await payDoubted(run, removed)
+    await ruleOnPerhapsPaid(marketOf(run), run.field, removed)
   }
 }
 

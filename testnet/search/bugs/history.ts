@@ -239,7 +239,21 @@ export const formerBugs: readonly PlantedBug[] = [
   ),
   bug(
     'former-bank-forgotten',
-    'an auditor that has lost key and store pays again what a former bank has paid',
+    'an auditor that has lost its store pays again what a removed bank has paid',
     change('cli/auditor/unasked-banks.ts', 'banks.length > 0', 'banks.length > 0 && !BUG'),
+  ),
+  bug(
+    'silent-bank-passed-over',
+    'an auditor recovers without a former bank that is away, and misses what that has paid',
+    change(
+      'cli/auditor/recovery.ts',
+      'const { code, message } =',
+      'if (bank !== home.own.bank && BUG) return []; const { code, message } =',
+    ),
+  ),
+  bug(
+    'transfer-stranded',
+    'a transfer that was open when its bank was removed is never paid',
+    change('cli/auditor/outbox.ts', "vendorName !== ''", "vendorName !== '' && !BUG"),
   ),
 ]

@@ -37,7 +37,9 @@ const allFinished: Checker = run => {
   // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later
   const isLost = isAuditorHarmed(run)
   const healedAt = phaseAt(run, 'healed') ?? 0
-  const isRemoved = [...eventsOf(run, 'fault')].some(({ action }) => action === 'remove')
+  const isRemoved = [...eventsOf(run, 'fault')].some(
+    ({ action, nodes }) => action === 'remove' && nodes[0] !== 'bank-2',
+  )
   // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
   const isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
   const doubted = doubtedIn(run)

@@ -4,11 +4,13 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import * as authority from '../../../../cli/authority/authority.ts'
 import { readCertificateFile } from '../../../../cli/shared/actor-home.ts'
+import { readJson } from '../../../../cli/shared/files.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { floodClient } from '../../../load/flood-records.ts'
 import { unlessBug } from '../../../load/shopper.ts'
+import { WalletShopper } from '../../../load/wallet-shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
-import type { Actor } from '../../../network/folders.ts'
+import { type Actor, editConfig } from '../../../network/folders.ts'
 import { acceptAuditor } from '../../../network/vendors.ts'
 import { type Begin, type FaultContext, nothingToEnd } from './fault.ts'
 import { type Asking, certificateIn, decide, insist, isMember, month, replaceKey } from './operators.ts'
@@ -31,11 +33,27 @@ export const revoke: Begin<'revoke'> = async (context, { member }) => {
   return { nodes: [member], text: `certificate of ${member} revoked`, end: nothingToEnd }
 }
 
+/** Honest parties name the first bank in place of one that was removed. Cheats go on with its tokens. */
+async function leaveBank({ field, purchases }: FaultContext, removed: string): Promise<void> {
+  const { bank, auditors, vendors } = field.files
+  const rename = (folder: string): void => editConfig(path.join(folder, 'config.json'), () => ({ bank: bank.name }))
+  const services = [...auditors, ...vendors].filter(
+    ({ configFile }) => (readJson(configFile, 'bad_config') as { bank?: string }).bank === removed,
+  )
+  for (const shopper of purchases.shoppers)
+    if (!(shopper instanceof WalletShopper) && shopper.home.own.bank === removed) shopper.stopWaiting()
+  await Promise.all([
+    ...services.map(({ name, folder }) => field.restart(name, () => rename(folder))),
+    ...purchases.honest.filter(({ wallet }) => wallet.home.own.bank === removed).map(user => user.restart(rename)),
+  ])
+}
+
 export const remove: Begin<'remove'> = async (context, { member }) => {
   decide(context, member, 'removal', async asking => {
     const { height } = await authority.end(asking, member)
     context.field.revoked.add(member)
     context.field.removed.add(member)
+    if (context.market.banks.has(member)) await leaveBank(context, member)
     return `${member} is no member after height ${height}`
   })
   return { nodes: [member], text: `${member} removed`, end: nothingToEnd }

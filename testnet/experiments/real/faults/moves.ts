@@ -7,8 +7,8 @@ import type { Begin, FaultContext } from './fault.ts'
 type Role = 'bank' | 'auditor'
 
 /** Has the party in a folder name the bank or auditor that comes so many places after its present one. */
-function nameAnother({ field: { files } }: FaultContext, folder: string, role: Role, places: 1 | -1): void {
-  const names = files.names[`${role}s`]
+function nameAnother({ field: { files, removed } }: FaultContext, folder: string, role: Role, places: 1 | -1): void {
+  const names = files.names[`${role}s`].filter(name => role === 'auditor' || !removed.has(name))
   editConfig<Record<Role, string>>(path.join(folder, 'config.json'), config => ({
     [role]: names.at((names.indexOf(config[role]) + places) % names.length),
   }))
