@@ -16,6 +16,7 @@ function booksText(books: Json): string {
     ['paid to vendors', decided.paid],
     ['margin', decided.margin],
     ['received from banks', decided.received],
+    ['of it open at removed banks', books.stranded === '0' ? undefined : books.stranded],
     ['covered losses', decided.covered],
     ['balances', decided.balances],
     ['risk', decided.risk],
@@ -116,7 +117,7 @@ export function addFrozen(auditor: Command): void {
     frozen
       .command(`${name} <payment>`)
       .description(description)
-      .option('--anyway', 'even if a bank that may have paid it has ended or does not answer')
+      .option('--anyway', "even if another bank than the auditor's own does not answer; to pay, also if one has ended")
       .examples(`mupib auditor frozen ${name} 5d1e…(64 hex characters)`)
       .does(async (output, payment: string, { anyway = false }: { anyway?: boolean }) => {
         await withAuditor(output, async operations => {
@@ -132,5 +133,6 @@ export function addFrozen(auditor: Command): void {
 const ruledTexts = {
   released: 'released: it is sent to the bank like any other transfer',
   cancelled: 'cancelled: the vendor is due nothing for this payment',
+  confirmed: 'confirmed: on your word, the books now show it as paid by the removed bank',
   paid_already: 'paid already: the books now show what the bank had paid for this payment',
 } as const

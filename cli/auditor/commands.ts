@@ -15,7 +15,10 @@ export function addAuditorCommands(program: Command): void {
     .command('serve')
     .description('run the auditor until Ctrl-C')
     .option('--recover', 'go on from the ledger if the store is an old copy, or lost')
-    .option('--without <banks...>', 'recover without asking these banks; a transfer that they may have paid is frozen')
+    .option(
+      '--without <banks...>',
+      'recover without asking these banks; what they may have paid is not paid elsewhere until you rule on it',
+    )
     .examples(
       'mupib auditor serve --dir .mupib',
       'mupib auditor serve --dir .mupib --recover',
@@ -59,7 +62,7 @@ function addSubmit(auditor: Command): void {
   auditor
     .command('flush [user]')
     .description(
-      'send what is queued, of one user or of all, and wait for the verdicts; exits with 1 if a block is refused, an order stays open, or a bank has lost the account',
+      'send what is queued, of one user or of all, and wait for the verdicts; exits with 1 if a block is refused, an order stays open that can still be paid, or a bank has lost the account',
     )
     .examples('mupib auditor flush')
     .does(async (output, user: string | undefined) => {

@@ -17,6 +17,7 @@ import { LostSales } from '../vendor/lost-sales.ts'
 import type { Auditor } from './auditor.ts'
 import { DoubtedApprovals } from './doubted-approvals.ts'
 import { toldJson } from './operations.ts'
+import { booksJson } from './reports.ts'
 import { unaskedAbout } from './unasked-banks.ts'
 
 let world: PartyWorld
@@ -162,7 +163,8 @@ it('pays no doubted approval that a bank may have paid before its end', async ()
   endMember(world.net, 'bank')
   await recover('new')
   await expect(auditor.frozen.rule(payment, 'pay')).rejects.toMatchObject({ code: 'conflict' })
-  for (const row of await auditor.frozen.list()) await auditor.frozen.rule(row.payment, 'confirm')
+  for (const row of await auditor.frozen.list())
+    expect(await auditor.frozen.rule(row.payment, 'confirm')).toBe('confirmed')
   await expectSettled([8n, 0n])
 })
 
@@ -308,6 +310,7 @@ it('lets its operator pay elsewhere what was open when its bank ended, and flush
   await auditor.frozen.rule(digest, 'pay', true)
   await expectSettled([8n, 4n])
   expect(auditor.outbox.status()).toMatchObject({ redemptions: { open: 2, stranded: 2 } })
+  expect(await booksJson(auditor)).toMatchObject({ stranded: 15n })
 })
 
 it('suspects a bank only of payments from before its end, and before the recovery', async () => {

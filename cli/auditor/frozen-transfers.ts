@@ -33,7 +33,7 @@ export interface FrozenTransfer {
 export type Ruling = 'pay' | 'cancel' | 'confirm'
 
 /** `paid_already`: a bank had carried out a transfer for the payment, so that one is booked. */
-export type Ruled = 'released' | 'cancelled' | 'paid_already'
+export type Ruled = 'released' | 'cancelled' | 'confirmed' | 'paid_already'
 
 /** A block that has a payment, and what its tokens have brought there, in minor units. */
 type Decided = BlockOf & { readonly received: bigint }
@@ -132,7 +132,7 @@ export class FrozenTransfers {
     // it may have been on its way when it was frozen
     await this.#outbox.whenSentTo(bank)
     const paid = await this.#paidFor(claim, ruling, anyway)
-    const ruled = paid ? 'paid_already' : ruling === 'pay' ? 'released' : 'cancelled'
+    const ruled = this.#outcome(ruling, paid)
     const blocks = ruled === 'released' ? undefined : await this.#blocksOf(payload)
     // another ruling may have come first
     const taken = this.#outbox.takeOut(settlement)
@@ -150,14 +150,19 @@ export class FrozenTransfers {
     // another ruling may have come first
     if (!this.#doubted.takeOut(payment)) throw notFrozen(payment)
     await this.#context.write(blocks ? this.#doubted.pay(doubted, paid, blocks) : [this.#doubted.cancel(doubted)])
-    return paid ? 'paid_already' : blocks ? 'released' : 'cancelled'
+    return this.#outcome(ruling, paid)
+  }
+
+  #outcome(ruling: Ruling, paid: Paid | undefined): Ruled {
+    if (!paid) return ruling === 'pay' ? 'released' : 'cancelled'
+    return this.#context.home.members.hasEnded('bank', paid.statement.bank) ? 'confirmed' : 'paid_already'
   }
 
   /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if a bank has paid another, or may have. */
   async #checkPayable(claim: Claim, ruling: Ruling, anyway: boolean): Promise<Paid | undefined> {
     this.#doubted.checkPayable(claim.payload)
     const paid = await this.#paidFor(claim, ruling, anyway)
-    if (!paid || isShare(paid, claim) || this.#context.home.members.hasEnded('bank', paid.statement.bank)) return paid
+    if (!paid || isShare(paid, claim) || this.#outcome(ruling, paid) === 'confirmed') return paid
     const hint = `it pays only once: cancel this one, and pay what you still owe ${claim.vendorName} by other means`
     throw new MupibError('conflict', paidText(paid), { hint })
   }
