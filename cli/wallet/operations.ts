@@ -137,10 +137,12 @@ async function checkNameFree(network: string, name: string, key: Uint8Array | un
 
 /** Returns the members as the authority's folder has them if it is here, and otherwise those of genesis. */
 async function membersOf(dir: string, genesisFile: string): Promise<Members> {
-  if (!statOf(join(dir, 'authority', 'key.json'))) return new Members(readGenesis(genesisFile))
+  const members = new Members(readGenesis(genesisFile))
+  if (!statOf(join(dir, 'authority', 'key.json'))) return members
   const { openAuthorityHome } = await import('../authority/home.ts')
-  const { registeredMembers } = await import('../authority/records.ts')
-  return registeredMembers(openAuthorityHome({ dir }))
+  const { decidedMemberships } = await import('../authority/records.ts')
+  for (const { record } of decidedMemberships(openAuthorityHome({ dir }))) members.apply(record)
+  return members
 }
 
 function passphraseOf(file: string | undefined): string | undefined {
