@@ -23,7 +23,7 @@ it.for([
     const insurance = [{ type: 'insurance', auditor: 'auditor', loss: '0', withheld: '0', deficit: '0' }] as const
     const books: BooksSeen = {
       height: 1,
-      banks: ['bank'],
+      removedBanks: [],
       issued: [row],
       filled: new Set(),
       abandoned: [],
@@ -33,7 +33,7 @@ it.for([
     }
     const blocks = ['auditor', 'probe-1'].map((signer, index) => ({ signer, height: 1, consumed: [`bank-1-${index}`] }))
     const consumed = new Set(blocks.flatMap(block => block.consumed))
-    const records = [{ kind: 'publication', signer: 'bank' }, ...blocks] as unknown as StoredChain['records']
+    const records = [{ kind: 'publication' }, ...blocks] as unknown as StoredChain['records']
     const counted = countMoney(books, { records, consumed, returned: new Set(), late: new Set() }, [], new Set())
     expect(counted.books.every(({ left, right }) => left === right)).toBe(holds)
   },

@@ -53,8 +53,8 @@ interface Buyer {
 export interface BooksSeen {
   /** Of the ledger, before they were read. An auditor that stops may still send a sale that a till has brought back. */
   readonly height: number
-  /** Those that were not removed. Only their tokens are counted. */
-  readonly banks: readonly string[]
+  /** Their tokens are not counted. */
+  readonly removedBanks: readonly string[]
   readonly issued: readonly BankRow[]
   /** Orders that are open for their users, although the bank has filled them. */
   readonly filled: ReadonlySet<string>
@@ -226,7 +226,8 @@ export async function readBooks(
     abandonedTokens(network, honest, excused.doubted),
     buyersOf(network, honest, issued),
   ])
-  return { banks: [...network.banks.keys()], issued, filled, abandoned, buyers, accounts, insurance }
+  const removedBanks = network.files.names.banks.filter(name => !network.banks.has(name))
+  return { removedBanks, issued, filled, abandoned, buyers, accounts, insurance }
 }
 
 interface ShownBlock {
@@ -271,7 +272,7 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
 
 /** Counts every token where its holder, the bank or the ledger has it. `stolen` are the records of thieves. */
 export function countMoney(
-  { height, banks, issued: listed, filled, abandoned, buyers, accounts, insurance }: BooksSeen,
+  { height, removedBanks, issued: listed, filled, abandoned, buyers, accounts, insurance }: BooksSeen,
   { records, consumed, returned, late }: StoredChain,
   holders: readonly Shopper[],
   stolen: ReadonlySet<string>,
@@ -281,7 +282,7 @@ export function countMoney(
   const expired = new Set(
     issued.filter(row => row.expired > 0).map(({ bank, publication }) => `${bank}-${publication}`),
   )
-  const isCounted = (serial: string): boolean => banks.includes(serial.replace(/-\d+-\d+$/, ''))
+  const isCounted = (serial: string): boolean => !removedBanks.includes(serial.replace(/-\d+-\d+$/, ''))
   const isBooked = (serial: string): boolean =>
     !isCounted(serial) || expired.has(serial.slice(0, serial.lastIndexOf('-')))
   // the bank books a publication only once auditors have had time to redeem
@@ -303,7 +304,7 @@ export function countMoney(
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
   const paid = sum(row => (row.expired > 0 ? 0 : row.redeemed))
   const published = records.filter(
-    ({ kind, signer, refusal }) => kind === 'publication' && banks.includes(signer) && refusal === undefined,
+    ({ kind, signer, refusal }) => kind === 'publication' && !removedBanks.includes(signer) && refusal === undefined,
   )
   const thieves = published.filter(({ digest }) => stolen.has(digest)).length
   // a bank that dies before it publishes an order waits to be asked again, and a revoked user never asks
