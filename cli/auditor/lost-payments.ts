@@ -198,7 +198,6 @@ export class LostPayments {
     const worth = totalOf(facts.worth)
     const known = authorizations.known(digest)
     const perhapsPaidAt = unaskedAbout(this.#context, payment.time)
-    const { transfer, perhapsPaid } = this.#readTransfer(digest, shown?.transfer, vendor, perhapsPaidAt)
     if (!approval) {
       const declined =
         known?.statement.answer === 'declined'
@@ -215,6 +214,7 @@ export class LostPayments {
     doubted.takeOut(digest)
     const user = toHex(payment.holder)
     const payee = { vendor: toHex(vendor.facts.publicKey), vendorName: vendor.name, replacedKeys: vendor.replacedKeys }
+    const { transfer, perhapsPaid } = this.#readTransfer(digest, shown?.transfer, vendor, perhapsPaidAt)
     // as with its redemptions (`Settling.book`), unless only a thief would have signed so much
     const isPaid = !!perhapsPaid && home.members.hasEnded('bank', perhapsPaid.bank) && perhapsPaid.amount <= worth
     const isKnown = known?.statement.answer === 'approved'
