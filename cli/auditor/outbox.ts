@@ -156,6 +156,11 @@ export class Outbox implements Sender {
     return this.#redemptions.open()
   }
 
+  /** Returns the open redemptions whose bank was removed. */
+  strandedRedemptions(): OpenRedemption[] {
+    return this.openRedemptions().filter(order => this.#isStranded(order))
+  }
+
   /** Returns the open transfers that are not sent (frozen-transfers.ts). */
   frozen(): Settlement[] {
     return this.openTransfers().filter(settlement => this.#isFrozen(settlement))
@@ -198,7 +203,7 @@ export class Outbox implements Sender {
     const frozen = this.frozen().length
     const transfers = { open, frozen, ...(open > frozen && failure) }
     const repeating = this.#knownBanks().filter(bank => this.#context.money.unrepeated(bank))
-    const stranded = this.openRedemptions().filter(order => this.#isStranded(order)).length
+    const stranded = this.strandedRedemptions().length
     const redemptions = { ...this.#redemptions.status(), ...(stranded > 0 && { stranded }) }
     return { transfers, redemptions, ...(repeating.length > 0 && { repeating }) }
   }

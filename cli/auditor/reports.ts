@@ -152,7 +152,6 @@ export async function booksJson(auditor: Auditor): Promise<Json> {
   for await (const { amount } of money.strays()) stray = { transfers: stray.transfers + 1, paid: stray.paid + amount }
   const openTransfers = auditor.outbox.openTransfers()
   const openRedemptions = auditor.outbox.openRedemptions()
-  const stranded = openRedemptions.filter(({ bank }) => auditor.home.members.hasEnded('bank', bank))
   const settledWorth = total.paid + total.margin
   return {
     withholding: auditor.home.own.withholdingBp,
@@ -164,7 +163,7 @@ export async function booksJson(auditor: Auditor): Promise<Json> {
     },
     stray,
     // it counts as received, like every open redemption
-    stranded: stranded.reduce((sum, { amount }) => sum + amount, 0n),
+    stranded: auditor.outbox.strandedRedemptions().reduce((sum, { amount }) => sum + amount, 0n),
     vendors: [...vendors].map(([key, { name, payments, worth }]) => {
       const { due, paid } = totals.get(key) ?? { due: 0n, paid: 0n }
       const open = openTransfers.filter(({ vendor }) => vendor === key)

@@ -13,6 +13,7 @@ import type { CertificateChecks } from '../shared/identity.ts'
 import type { Context } from './context.ts'
 import { isUnbooked, ownStatement } from './lost-payments.ts'
 import { newestTransfers } from './paid-transfers.ts'
+import { possibleFormerBanks } from './unasked-banks.ts'
 
 /** How long an auditor waits for its bank's answer, and at most until it asks again, in milliseconds. */
 const bankMsMax = 5_000
@@ -99,8 +100,7 @@ export class StoreCheck {
   #putUnasked(): WriteOp[] {
     const { store, home } = this.#context
     if (!this.#mayBeLost()) return []
-    const unasked = home.members.all('bank').filter(({ name, hasEnded }) => hasEnded || name !== home.own.bank)
-    return unasked.map(({ name }) => store.putUnasked(name, store.uncheckedSince() ?? Date.now()))
+    return possibleFormerBanks(home).map(({ name }) => store.putUnasked(name, store.uncheckedSince() ?? Date.now()))
   }
 
   /** Asks a bank for its newest transfers from before each of these times. Returns whether it has answered, or never will. Throws `store_behind`. */
