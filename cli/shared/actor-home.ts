@@ -24,6 +24,7 @@ export interface PartyHome {
   readonly role: PartyRole
   /** As its certificate names it. */
   readonly name: string
+  /** The folder of its config. */
   readonly dir: string
   readonly genesis: Genesis
   readonly network: Digest
@@ -175,7 +176,7 @@ export function openActorHome<T>(dir: string, role: MemberRole, readOwn: ReadOwn
   const config = readConfig(file)
   const service = readService(file, config, role)
   const peersFile = besideFile(file, config.text('peers'))
-  return { ...withOwn(service, config, readOwn), dir, role, peersFile }
+  return { ...withOwn(service, config, readOwn), role, peersFile }
 }
 
 /** Throws `certificate_dead` if a party's own certificate has expired. Others would only hang up, or be blamed for it. */
