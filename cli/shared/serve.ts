@@ -56,7 +56,7 @@ export async function askingLedger<T>(
   const blocks = `, then waiting for ${blocksAfterLoss} new blocks, up to ${Math.ceil(blocksMs / 1000)} s if it is idle`
   output.progress(`asking the ledger where it stands${recover ? blocks : ''}`)
   const hint =
-    'still waiting: validators must be running and reachable, and the certificate must be admitted and its key not revoked'
+    'still waiting: validators must be running and reachable, and the certificate must be admitted, its key not revoked and its membership not ended'
   const timer = setTimeout(() => output.progress(hint), blocksMs + slowStartMs)
   return start(event => {
     if (event.kind !== 'catching_up') return log(event)
