@@ -30,6 +30,7 @@ import { Settling } from './settling.ts'
 import type { KeptBlockAnswer } from './store.ts'
 import { StoreCheck } from './store-check.ts'
 import { TrustBook } from './trust-book.ts'
+import { WindingUp } from './winding-up.ts'
 
 export interface AuditorOptions {
   readonly home: AuditorHome
@@ -63,12 +64,14 @@ export class Auditor {
   readonly members: MemberBook
   readonly storeCheck: StoreCheck
   readonly frozen: FrozenTransfers
+  readonly windingUp: WindingUp
   readonly #parts: Parts
 
   private constructor(parts: Parts) {
     this.#parts = parts
     this.storeCheck = new StoreCheck(parts.context, parts.checks)
     this.frozen = new FrozenTransfers(parts.context, parts.outbox, parts.settling, parts.doubted)
+    this.windingUp = new WindingUp(parts.context, parts.outbox, this.frozen)
     this.home = parts.context.home
     this.context = parts.context
     this.checks = parts.checks

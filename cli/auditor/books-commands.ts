@@ -1,4 +1,4 @@
-// The commands `auditor books` and `auditor frozen`.
+// The commands `auditor books`, `auditor frozen` and `auditor wind-up`.
 import { MupibError } from '../../proto/errors.ts'
 import { type Json, pairs, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
@@ -55,7 +55,7 @@ function reconciledText({ checks, unchecked, endedBanks, inFlight }: Reconciled)
   const faults = checks.flatMap(check => check.faults.map(fault => `${check.check}: ${fault}`))
   const { undecided, transfers, redemptions, sales, tills } = inFlight
   const flight = `in flight: ${undecided.count} undecided payments of ${undecided.amount}, ${transfers.count} transfers of ${transfers.amount}, ${redemptions.count} redemptions of ${redemptions.amount}, ${sales} sales at the ${tills.length} tills that are here`
-  const ended = endedBanks.map(bank => `not compared: ${bank}, which was removed`)
+  const ended = endedBanks.map(bank => `not compared: ${bank}, which was removed and has left no last statement`)
   return [rows, ...faults, ...ended, flight].join('\n')
 }
 
@@ -127,12 +127,44 @@ export function addFrozen(auditor: Command): void {
   }
   ruling('pay', 'send one to the bank after all')
   ruling('cancel', 'take one out of the books for good, unless the bank has paid it')
-  ruling('confirm', 'book one as paid, because the last statement of a removed bank shows it')
+  ruling('confirm', 'book one as paid, because you know that a removed bank has paid it')
 }
 
 const ruledTexts = {
   released: 'released: it is sent to the bank like any other transfer',
   cancelled: 'cancelled: the vendor is due nothing for this payment',
-  confirmed: 'confirmed: on your word, the books now show it as paid by the removed bank',
+  confirmed: 'confirmed: the books now show it as paid by the removed bank',
   paid_already: 'paid already: the books now show what the bank had paid for this payment',
 } as const
+
+const woundUpTexts = {
+  confirmed: 'transfers that were paid, and are now booked so',
+  released: 'transfers that are now ordered at the present bank',
+  unpaid: 'transfers that the statement lacks; if you believe it, add --pay',
+  left: 'transfers with another doubt; see "mupib auditor frozen list"',
+  denied: 'transfers that the bank had confirmed and the statement lacks',
+  lost: 'redemptions that the bank has not paid',
+} as const
+
+/** Adds `auditor wind-up`. */
+export function addWindUp(auditor: Command): void {
+  auditor
+    .command('wind-up <bank>')
+    .description(
+      "book what a removed bank has paid, by its last statement in the auditor's folder; repeat it after a recovery",
+    )
+    .option('--pay', 'also pay vendors at the present bank what the statement lacks')
+    .examples('mupib auditor wind-up bank', 'mupib auditor wind-up bank --pay')
+    .does(async (output, bank: string, { pay = false }: { pay?: boolean }) => {
+      await withAuditor(output, async operations => {
+        output.progress(`comparing the books with the last statement of ${bank}`)
+        output.result(await operations.windUp(bank, pay), tallies =>
+          table(Object.keys(woundUpTexts) as (keyof typeof woundUpTexts)[], [
+            { head: 'count', cell: kind => tallies[kind].count, right: true },
+            { head: 'amount', cell: kind => tallies[kind].amount, right: true },
+            { head: '', cell: kind => woundUpTexts[kind] },
+          ]),
+        )
+      })
+    })
+}

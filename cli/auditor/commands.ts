@@ -2,7 +2,7 @@
 import { exitCodes } from '../shared/errors.ts'
 import { type Json, type Output, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
-import { addBooks, addFrozen } from './books-commands.ts'
+import { addBooks, addFrozen, addWindUp } from './books-commands.ts'
 import { withAuditor } from './lazy.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
 
@@ -34,6 +34,7 @@ export function addAuditorCommands(program: Command): void {
   addLists(auditor)
   addBooks(auditor)
   addFrozen(auditor)
+  addWindUp(auditor)
   addProof(auditor)
   addPayload(auditor)
 }

@@ -1,11 +1,16 @@
 // An auditor has moved to another bank, and the former one is away or has ended.
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import * as fs from 'node:fs'
+import { dirname } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { Bank } from '../bank/bank.ts'
+import { writeLastStatement } from '../bank/last-statement.ts'
+import { statementToText } from '../shared/authorization.ts'
 import { clockSkewMsMax } from '../shared/signed-http.ts'
 import { reconcileBooks } from '../testing/audit.ts'
 import { rekey } from '../testing/auditor.ts'
@@ -330,4 +335,157 @@ it('is not shown a transfer that came after the end of its bank, as a thief woul
   const sale = till.sale(payment)
   const told = { authorization: statementToJson(sale.authorization!), transfer: statementToJson(sale.transfer!) }
   expect(readRuled(till.home, sale, told).transfer).toBeUndefined()
+})
+
+describe('with the last statement of the removed bank', () => {
+  const write = async () => (await writeLastStatement(world.bank.home.dir, 'auditor', auditor.home.dir)).file
+
+  /** Returns the file. Unlike validators, the ledger of these tests lets the bank start again, so its balances can be read. */
+  async function handOver(before?: (store: string) => void): Promise<string> {
+    let file = ''
+    await world.restartBank(async store => {
+      before?.(store)
+      file = await write()
+    }, before !== undefined)
+    return file
+  }
+
+  /** Returns the sums that are not 0. */
+  async function windUp(pay = false): Promise<Record<string, number>> {
+    const tallies = Object.entries(await auditor.windingUp.run('bank', pay)).filter(([, { count }]) => count > 0)
+    return Object.fromEntries(tallies.map(([kind, { amount }]) => [kind, Number(amount)]))
+  }
+
+  /** The bank never hears of a third sale, which is worth 5, of which the kiosk is due 4. */
+  async function endWithOpenSale(): Promise<void> {
+    await auditor.flush()
+    await sellToBob(5n, hideBank)
+    await auditor.flush()
+    endMember(world.net, 'bank')
+  }
+
+  it.for(['none', 'before', 'after'])(
+    'pays what it lacks, once and when told to; loss of the store: %s',
+    async loss => {
+      await endWithOpenSale()
+      if (loss === 'before') await recover('same')
+      await handOver()
+      if (loss === 'after') await recover('new')
+      if (loss === 'none') auditor = await world.restartAuditor(move)
+      expect(await auditor.frozen.list()).toHaveLength(loss === 'before' ? 0 : 1)
+      expect((await reconcileBooks(auditor)).holds).toBe(loss === 'none')
+      const both = await Promise.all([windUp(), windUp()])
+      expect([both[1], received()]).toEqual([{ unpaid: 4, lost: 5 }, [8n, 0n]])
+      expect([await windUp(true), await windUp(true)]).toEqual([{ released: 4, lost: 5 }, { lost: 5 }])
+      await expectSettled([8n, 4n])
+    },
+  )
+
+  it('recovers what a vendor hides', async () => {
+    await auditor.flush()
+    endMember(world.net, 'bank')
+    await handOver()
+    hideTransfers()
+    await recover('same')
+    await expectSettled([8n, 0n])
+    // from the network's folder, too
+    expect(await reconcileBooks(auditor, 2, dirname(auditor.home.dir))).toMatchObject({ holds: true, endedBanks: [] })
+  })
+
+  /** The bank claims to have lost everything, confirms nothing again, and is removed. */
+  async function endInMidRepeat(): Promise<void> {
+    await auditor.flush()
+    await world.restartBank(() => {})
+    const { startedAt } = world.bank
+    vi.spyOn(world.bank, 'transfer').mockResolvedValue({ results: [], balance: 0n, startedAt })
+    vi.spyOn(world.bank, 'redeem').mockRejectedValue(new MupibError('stopped', 'it stops'))
+    await auditor.flush()
+    endMember(world.net, 'bank')
+    auditor = await world.restartAuditor(move)
+  }
+
+  it('ends the open orders that it shows', async () => {
+    await endInMidRepeat()
+    expect(await booksJson(auditor)).toMatchObject({ stranded: 10n })
+    await handOver()
+    expect(await windUp(true)).toEqual({ confirmed: 8 })
+    await expectSettled([8n, 0n])
+  })
+
+  it.for(['closed', 'repeated'])('pays nothing if it denies what the bank had confirmed, and is %s', async state => {
+    await (state === 'repeated' ? endInMidRepeat() : endWithOpenSale())
+    auditor = await world.restartAuditor(move)
+    await handOver(restoreCopy)
+    await expect(windUp(true)).rejects.toMatchObject({ code: 'conflict' })
+    expect([await windUp(), received()[1]]).toMatchObject([{ denied: 8 }, 0n])
+    const [frozen] = await auditor.frozen.list()
+    await expect(auditor.frozen.rule(frozen!.payment, 'pay')).rejects.toMatchObject({ code: 'conflict' })
+  })
+
+  /** The statement shows a thief's transfer for the first sale. */
+  async function handOverStolen(): Promise<void> {
+    await auditor.flush()
+    endMember(world.net, 'bank')
+    const [file, own] = [await handOver(), auditor.context.money.settlement(firstPayment)!.transfer!]
+    const stolen = signStatement({ ...own.statement, payee: keyOf('thief').publicKey }, auditor.home.key)
+    const text = fs.readFileSync(file, 'utf8').replace(statementToText(own), statementToText(stolen))
+    fs.writeFileSync(file, text.replace(toHex(own.statement.payee), toHex(stolen.statement.payee)))
+  }
+
+  it('leaves to the operator what it shows as paid to somebody else', async () => {
+    await handOverStolen()
+    await recover('same', 'bank')
+    expect(await windUp(true)).toEqual({ confirmed: 1, left: 7 })
+    expect(await auditor.frozen.rule(firstPayment, 'pay', true)).toBe('released')
+  })
+
+  it('does not take it for incomplete because a thief came first', async () => {
+    await handOverStolen()
+    auditor = await world.restartAuditor(move)
+    expect([await windUp(true), (await reconcileBooks(auditor)).holds]).toEqual([{}, false])
+  })
+
+  it('leaves to the operator what a thief of the key may have ordered', async () => {
+    await endWithOpenSale()
+    await handOver()
+    await recover('same')
+    auditor = await world.restartAuditor(() => rekey(world, auditor.home))
+    expect(await windUp(true)).toEqual({ left: 4, lost: 5 })
+  })
+
+  it('has a bank that the recovery did without in mind, too', async () => {
+    await endWithOpenSale()
+    await world.addBank('bank-3')
+    await handOver()
+    await recover('same', 'bank-3')
+    expect(await auditor.frozen.list()).toMatchObject([{ perhapsPaidAt: ['bank', 'bank-3'] }])
+  })
+
+  it('refuses a bad file, and changes nothing', async () => {
+    await expect(write()).rejects.toMatchObject({ code: 'store_locked' })
+    await expect(windUp()).rejects.toMatchObject({ code: 'conflict' })
+    await endWithOpenSale()
+    await recover('same')
+    await expect(windUp()).rejects.toMatchObject({ code: 'not_found' })
+    const file = await handOver()
+    await world.restartBank(() =>
+      expect(writeLastStatement(world.bank.home.dir, 'auditr', auditor.home.dir)).rejects.toMatchObject({
+        code: 'not_admitted',
+      }),
+    )
+    const good = fs.readFileSync(file, 'utf8')
+    for (const [part, instead, message] of [
+      [/"time":\d+/, '"time":1', 'after the end'],
+      ['"auditor":"auditor"', '"auditor":"other"', 'must be "auditor"'],
+      [/.*"transfer".*\n/, '', 'incomplete'],
+      [/\n$/, '', 'cut off'],
+      [/"order":"\w{8}/, '"order":"00000000', 'has signed'],
+      [firstPayment, payment, 'has signed'],
+      ['"amount":"-7"', '"amount":"-6"', 'has signed'],
+    ] as const) {
+      fs.writeFileSync(file, good.replace(part, instead))
+      await expect(windUp(true)).rejects.toMatchObject({ code: 'malformed', message: expect.stringContaining(message) })
+    }
+    expect(auditor.outbox.status()).toMatchObject({ transfers: { open: 0 }, redemptions: { open: 0 } })
+  })
 })

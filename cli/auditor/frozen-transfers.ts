@@ -9,12 +9,14 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { Context } from './context.ts'
 import type { DoubtedApprovals } from './doubted-approvals.ts'
+import { type LastPaid, lastPaid } from './last-statement.ts'
 import type { BlockOf, DoubtedApproval, Settlement } from './money-store.ts'
 import type { Outbox } from './outbox.ts'
-import type { Paid } from './paid-transfers.ts'
-import { isRoundedShare, wholeShareOf } from './settlement.ts'
+import { isShare, type Paid, standsFor } from './paid-transfers.ts'
+import { wholeShareOf } from './settlement.ts'
 import type { Settling } from './settling.ts'
 import { bookedOf, signedOf, transactionsOf } from './store.ts'
+import { unaskedAbout } from './unasked-banks.ts'
 
 /** A frozen transfer for people. Amounts in minor units. */
 export interface FrozenTransfer {
@@ -34,6 +36,22 @@ export type Ruling = 'pay' | 'cancel' | 'confirm'
 
 /** `paid_already`: a bank had carried out a transfer for the payment, so that one is booked. */
 export type Ruled = 'released' | 'cancelled' | 'confirmed' | 'paid_already'
+
+export type Fate = 'confirmed' | 'released' | 'unpaid' | 'left'
+type Fates = Record<Fate, Pick<Claim, 'amount'>[]>
+
+/** What the operator has said, and what removed banks have. */
+interface Given {
+  readonly ruling: Ruling
+  readonly anyway: boolean
+  readonly stated: LastPaid | undefined
+  /** The bank whose statement the operator takes to be complete. */
+  readonly believed?: string
+}
+
+type Row = Settlement | DoubtedApproval
+
+const isBooked = (row: Row): row is Settlement => !('isCancelled' in row)
 
 /** A block that has a payment, and what its tokens have brought there, in minor units. */
 type Decided = BlockOf & { readonly received: bigint }
@@ -64,11 +82,7 @@ export class FrozenTransfers {
   }
 
   async list(): Promise<FrozenTransfer[]> {
-    const doubted = await this.#doubted.list()
-    const rows = [
-      ...this.#outbox.frozen().map(row => ({ ...this.#claimOf(row), isBooked: true })),
-      ...doubted.map(row => ({ ...this.#claimOf(row), isBooked: false })),
-    ]
+    const rows = (await this.#rows()).map(row => ({ ...this.#claimOf(row), isBooked: isBooked(row) }))
     const decided = await this.#decided(rows.map(({ payload }) => payload))
     return rows.map(({ payload, vendorName, amount, isBooked, perhapsPaidAt }) => ({
       payment: payload,
@@ -80,15 +94,27 @@ export class FrozenTransfers {
     }))
   }
 
-  #claimOf(row: Settlement | DoubtedApproval): Claim {
+  async #rows(): Promise<Row[]> {
+    const doubted = await this.#doubted.list()
+    return [...this.#outbox.frozen(), ...doubted]
+  }
+
+  #claimOf(row: Row): Claim {
     const { own, members } = this.#context.home
-    if ('isCancelled' in row) {
+    if (!isBooked(row)) {
       const { bank, withholdingBp } = own
       return { ...row, bank, withholdingBp, amount: wholeShareOf(row.worth, withholdingBp) }
     }
     const { bank, amount } = row.transfer!.statement
-    const perhapsPaidAt = members.hasEnded('bank', bank) ? [...new Set(row.perhapsPaidAt).add(bank)] : row.perhapsPaidAt
-    return { ...row, bank, amount, perhapsPaidAt }
+    if (!members.hasEnded('bank', bank)) return { ...row, bank, amount }
+    // a lost store may have paid it at the next bank
+    const unasked = unaskedAbout(this.#context, this.#context.store.payments.presented(row.payload)!.payment.time)
+    return {
+      ...row,
+      bank,
+      amount,
+      perhapsPaidAt: [...new Set([...(row.perhapsPaidAt ?? []), ...(unasked ?? []), bank])],
+    }
   }
 
   /**
@@ -98,16 +124,65 @@ export class FrozenTransfers {
    * @param anyway goes on without another bank that has ended, does not answer, or shows a transfer that does not fit
    */
   async rule(payment: Digest, ruling: Ruling, anyway = false): Promise<Ruled> {
+    this.checkOwnBank()
+    const { home, money } = this.#context
+    const row = this.#outbox.frozen().find(({ payload }) => payload === payment) ?? money.doubtedApproval(payment)
+    if (!row) throw notFrozen(payment)
+    const { bank, perhapsPaidAt } = this.#claimOf(row)
+    // it may have been on its way when it was frozen
+    if (isBooked(row)) await this.#outbox.whenSentTo(bank)
+    const stated = perhapsPaidAt && (await lastPaid(home, [payment]))
+    const ruled = await this.#rule(row, { ruling, anyway, stated })
+    // a command that has opened the store itself would close it before the bank knows
+    await this.#outbox.settled()
+    return ruled
+  }
+
+  /** Throws `certificate_dead` if the auditor has no bank at which a ruling could be carried out. */
+  checkOwnBank(): void {
     const { own, members } = this.#context.home
     if (members.hasEnded('bank', own.bank))
       throw new MupibError('certificate_dead', `${own.bank} was removed`, { hint: 'name another bank in config.json' })
-    const settlement = this.#outbox.frozen().find(({ payload }) => payload === payment)
-    const ruled = await (settlement
-      ? this.#ruleOnBooked(settlement, ruling, anyway)
-      : this.#ruleOnDoubted(payment, ruling, anyway))
-    this.#context.log({ kind: 'transfer_unfrozen', payload: payment, ruled })
-    // a command that has opened the store itself would close it before the bank knows
+  }
+
+  /**
+   * Rules on all that a removed bank may have paid, by its last statement. Returns those that a bank has paid (`confirmed`),
+   * the others (`released` with `pay`, or else `unpaid`), and those that are `left` because there is another doubt.
+   */
+  async ruleByStatement(bank: string, pay: boolean): Promise<Fates> {
+    const rows = (await this.#rows()).filter(row => this.#claimOf(row).perhapsPaidAt?.includes(bank))
+    const stated = await lastPaid(
+      this.#context.home,
+      rows.map(({ payload }) => payload),
+    )
+    const fateOf = async (row: Row): Promise<Fate> => {
+      const paid = stated.get(bank)?.get(row.payload)
+      if (!paid && (!isBooked(row) || this.#outbox.mayBeThiefs(row))) return 'left'
+      if (!paid && !pay) return 'unpaid'
+      try {
+        return (await this.#rule(row, { ruling: 'pay', anyway: false, stated, believed: bank })) === 'released'
+          ? 'released'
+          : 'confirmed'
+      } catch (error) {
+        if (!(error instanceof MupibError)) throw error
+        if (['conflict', 'too_early', 'not_found'].includes(error.code)) return 'left'
+        throw new MupibError(error.code, error.message, {
+          hint: 'repeat this, or rule on the rest with "auditor frozen"',
+        })
+      }
+    }
+    const fates: Fates = { confirmed: [], released: [], unpaid: [], left: [] }
+    for (const row of rows) {
+      const fate = await fateOf(row)
+      fates[fate].push(this.#context.money.settlement(row.payload)?.transfer?.statement ?? this.#claimOf(row))
+    }
     await this.#outbox.settled()
+    return fates
+  }
+
+  async #rule(row: Row, given: Given): Promise<Ruled> {
+    const ruled = await (isBooked(row) ? this.#ruleOnBooked(row, given) : this.#ruleOnDoubted(row, given))
+    this.#context.log({ kind: 'transfer_unfrozen', payload: row.payload, ruled })
     return ruled
   }
 
@@ -126,26 +201,26 @@ export class FrozenTransfers {
     return true
   }
 
-  async #ruleOnBooked(settlement: Settlement, ruling: Ruling, anyway: boolean): Promise<Ruled> {
+  async #ruleOnBooked(settlement: Settlement, given: Given): Promise<Ruled> {
     const claim = this.#claimOf(settlement)
-    const { payload, bank } = claim
-    // it may have been on its way when it was frozen
-    await this.#outbox.whenSentTo(bank)
-    const paid = await this.#paidFor(claim, ruling, anyway)
-    const ruled = this.#outcome(ruling, paid)
-    const blocks = ruled === 'released' ? undefined : await this.#blocksOf(payload)
+    const { payload } = claim
+    const paid = await this.#paidFor(claim, given)
+    const ruled = this.#outcome(given.ruling, paid)
+    // finding the blocks takes long, and there may be thousands of these
+    const isAsBooked = paid && toHex(paid.statement.payee) === claim.vendor && paid.statement.amount === claim.amount
+    const blocks = ruled === 'released' || isAsBooked ? [] : await this.#blocksOf(payload)
     // another ruling may have come first
     const taken = this.#outbox.takeOut(settlement)
     if (!taken) throw notFrozen(payload)
-    const change = blocks ? this.#settling.replace(settlement, paid, blocks) : this.#settling.release(settlement)
+    const change =
+      ruled === 'released' ? this.#settling.release(settlement) : this.#settling.replace(settlement, paid, blocks)
     await this.#context.write([taken, change])
     return ruled
   }
 
-  async #ruleOnDoubted(payment: Digest, ruling: Ruling, anyway: boolean): Promise<Ruled> {
-    const doubted = this.#context.money.doubtedApproval(payment)
-    if (!doubted) throw notFrozen(payment)
-    const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#claimOf(doubted), ruling, anyway)
+  async #ruleOnDoubted(doubted: DoubtedApproval, given: Given): Promise<Ruled> {
+    const [{ payload: payment }, { ruling }] = [doubted, given]
+    const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#claimOf(doubted), given)
     const blocks = ruling === 'cancel' ? undefined : await this.#blocksOf(payment)
     // another ruling may have come first
     if (!this.#doubted.takeOut(payment)) throw notFrozen(payment)
@@ -159,35 +234,42 @@ export class FrozenTransfers {
   }
 
   /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if a bank has paid another, or may have. */
-  async #checkPayable(claim: Claim, ruling: Ruling, anyway: boolean): Promise<Paid | undefined> {
+  async #checkPayable(claim: Claim, given: Given): Promise<Paid | undefined> {
     this.#doubted.checkPayable(claim.payload)
-    const paid = await this.#paidFor(claim, ruling, anyway)
-    if (!paid || isShare(paid, claim) || this.#outcome(ruling, paid) === 'confirmed') return paid
+    const paid = await this.#paidFor(claim, given)
+    if (!paid || isShare(paid, claim) || this.#outcome(given.ruling, paid) === 'confirmed') return paid
     const hint = `it pays only once: cancel this one, and pay what you still owe ${claim.vendorName} by other means`
     throw new MupibError('conflict', paidText(paid), { hint })
   }
 
   /** Returns what was paid for a claim: by a bank's word, or by the operator's if the bank was removed. */
-  async #paidFor(claim: Claim, ruling: Ruling, anyway: boolean): Promise<Paid | undefined> {
-    const paid = await this.#askBanks(claim, anyway)
+  async #paidFor(claim: Claim, given: Given): Promise<Paid | undefined> {
+    const { ruling, anyway, stated, believed } = given
+    const paid = await this.#askBanks(claim, given)
     if (paid || ruling === 'cancel') return paid
     // its own bank may have been removed during the ruling
-    const ended = [claim.bank, ...(claim.perhapsPaidAt ?? [])].find(bank =>
+    const ended = [claim.bank, ...(claim.perhapsPaidAt ?? [])].filter(bank =>
       this.#context.home.members.hasEnded('bank', bank),
     )
     if (ruling === 'confirm') {
-      if (!ended)
+      if (ended.length === 0)
         throw new MupibError('conflict', 'no removed bank can have paid for this', { hint: 'pay or cancel it' })
-      return this.#settling.sign(claim.payload, claim.vendor, claim.amount, ended)
+      return this.#settling.sign(
+        claim.payload,
+        claim.vendor,
+        claim.amount,
+        ended.find(bank => !stated?.has(bank)) ?? ended[0],
+      )
     }
-    if (!ended || anyway) return undefined
-    throw new MupibError('conflict', `${ended} may have paid for this before it was removed`, {
-      hint: 'look in your last statement from there; if it has, use "frozen confirm", and otherwise add --anyway',
+    const doubted = ended.find(bank => bank !== believed)
+    if (!doubted || anyway) return undefined
+    throw new MupibError('conflict', `${doubted} may have paid for this before it was removed`, {
+      hint: `"auditor wind-up ${doubted}" goes by its last statement; or use "frozen confirm" if you know that it has, and --anyway if not`,
     })
   }
 
   /** Returns what a bank says that it has paid for a claim. Throws if one does not say. */
-  async #askBanks(claim: Claim, anyway: boolean): Promise<Paid | undefined> {
+  async #askBanks(claim: Claim, { anyway, stated }: Given): Promise<Paid | undefined> {
     const { own, members } = this.#context.home
     const ordered = [claim.bank, own.bank]
     // not only those in doubt: a lost store may have had the same ruling carried out at any other
@@ -196,8 +278,8 @@ export class FrozenTransfers {
     let doubt: MupibError | undefined
     for (const bank of new Set([...ordered, ...others]))
       try {
-        const paid = await this.#outbox.paidAt(bank, claim.payload)
-        if (paid && (ordered.includes(bank) || this.#isCredible(paid, claim))) return paid
+        const paid = stated?.get(bank)?.get(claim.payload) ?? (await this.#outbox.paidAt(bank, claim.payload))
+        if (paid && ((ordered.includes(bank) && !stated?.has(bank)) || this.#isCredible(paid, claim))) return paid
         if (paid) doubt ??= new MupibError('conflict', paidText(paid), { hint })
       } catch (error) {
         if (bank === own.bank || !(error instanceof MupibError)) throw error
@@ -207,11 +289,11 @@ export class FrozenTransfers {
     return undefined
   }
 
-  /** A bank that was not ordered to pay can show whatever a thief has signed. */
+  /** A bank that was not ordered to pay, or was removed, can show whatever a thief has signed. */
   #isCredible(paid: Paid, claim: Claim): boolean {
     const { bank, signer } = paid.statement
     const isRetired = this.#context.home.members.isRetired(signer, Date.now())
-    return isShare(paid, claim) && (!isRetired || claim.perhapsPaidAt?.includes(bank) === true)
+    return standsFor(paid, claim, claim) && (!isRetired || claim.perhapsPaidAt?.includes(bank) === true)
   }
 
   /** Returns the blocks whose books count the transfer, and all that were being decided during the search. */
@@ -243,12 +325,6 @@ export class FrozenTransfers {
       }
     return found
   }
-}
-
-/** Returns whether a transfer gives a vendor its share of a payment, rounded up or down. Any other may be a thief's. */
-function isShare({ statement }: Paid, sale: Settlement | Claim): boolean {
-  const isVendors = [sale.vendor, ...(sale.replacedKeys ?? [])].includes(toHex(statement.payee))
-  return isVendors && statement.amount > 0n && isRoundedShare(statement.amount, sale.worth, sale.withholdingBp)
 }
 
 const paidText = ({ statement: { bank, amount, payee } }: Paid): string =>

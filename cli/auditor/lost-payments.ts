@@ -13,6 +13,7 @@ import { factsOf, staticRefusal } from './check.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
 import { type DoubtedApprovals, isBelated } from './doubted-approvals.ts'
 import { totalOf } from './exposure.ts'
+import { hasLastStatement } from './last-statement.ts'
 import type { KeptPayment, Presented } from './payment-store.ts'
 import type { Queues } from './queues.ts'
 import { wholeShareOf } from './settlement.ts'
@@ -88,6 +89,10 @@ export function isUnbooked({ home, store, money }: Context, { payload, signer, a
   if (!kept || home.members.isRetired(signer, Date.now())) return false
   return amount <= totalOf(factsOf(kept.payment, home.members).worth)
 }
+
+/** Without a last statement, a removed bank is taken to have paid, unless only a thief would have signed so much. */
+const isPresumedPaid = (home: AuditorHome, { bank, amount }: Transfer, worth: bigint): boolean =>
+  home.members.hasEnded('bank', bank) && amount <= worth && !hasLastStatement(home, bank)
 
 /** Checks no signature. Throws `malformed`. */
 const isApproval = (shown: unknown): boolean =>
@@ -215,8 +220,7 @@ export class LostPayments {
     const user = toHex(payment.holder)
     const payee = { vendor: toHex(vendor.facts.publicKey), vendorName: vendor.name, replacedKeys: vendor.replacedKeys }
     const { transfer, perhapsPaid } = this.#readTransfer(digest, shown?.transfer, vendor, perhapsPaidAt)
-    // as with its redemptions (`Settling.book`), unless only a thief would have signed so much
-    const isPaid = !!perhapsPaid && home.members.hasEnded('bank', perhapsPaid.bank) && perhapsPaid.amount <= worth
+    const isPaid = !!perhapsPaid && isPresumedPaid(home, perhapsPaid, worth)
     const isKnown = known?.statement.answer === 'approved'
     const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
     const changes = (): Change[] => [

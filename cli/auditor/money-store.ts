@@ -218,13 +218,18 @@ export class MoneyStore {
   async openTransfers(): Promise<Map<number, Digest>> {
     const open = new Map<number, Digest>()
     for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.openTransfer)))
-      open.set(numberOfKey(key), toHex(row))
+      open.set(numberOfKey(key), toHex(row.subarray(0, 32)))
     return open
   }
 
-  putOpenTransfer(number: number, payload: Digest): WriteOp {
-    const value = new Writer(32).digest(payload).finish()
-    return put(actorKey(actorPrefixes.openTransfer, number), value)
+  putOpenTransfer(number: number, payload: Digest, wasConfirmed = false): WriteOp {
+    const value = new Writer(33).digest(payload)
+    return put(actorKey(actorPrefixes.openTransfer, number), (wasConfirmed ? value.u8(1) : value).finish())
+  }
+
+  /** Returns whether an open transfer is a repeat of one that its bank had confirmed. */
+  wasConfirmed(number: number): boolean {
+    return this.#database.get(actorKey(actorPrefixes.openTransfer, number))?.[32] === 1
   }
 
   dropOpenTransfer(number: number): WriteOp {
@@ -267,7 +272,11 @@ export class MoneyStore {
   async confirmedIn(
     bank: string,
     { from, before = Number.MAX_SAFE_INTEGER }: TimeSpan,
-    which: { readonly limit: number; readonly reverse?: boolean; readonly skipsTransfers?: boolean },
+    which: {
+      readonly limit: number
+      readonly reverse?: boolean
+      readonly skips?: (order: Confirmed['order']) => boolean
+    },
     signal?: AbortSignal,
   ): Promise<Confirmed[]> {
     const keyAt = (time: number): Uint8Array => actorKey(actorPrefixes.confirmed, ended(bank), time)
@@ -277,11 +286,11 @@ export class MoneyStore {
     for await (const [key, row] of this.#database.iterate(range)) {
       signal?.throwIfAborted()
       const isTransfer = row.length === 0
-      if (isTransfer && which.skipsTransfers) continue
       const id = toHex(key.subarray(gte.length, gte.length + 32))
       const order = isTransfer
         ? id
         : { user: id, number: numberOfKey(key), bank, amount: new Reader(row).amount(limits.amount), wasPaid: true }
+      if (which.skips?.(order)) continue
       found.push({ order, time: numberOfKey(key.subarray(0, gte.length)), forget: drop(key) })
       if (found.length === which.limit) break
     }

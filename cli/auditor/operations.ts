@@ -125,6 +125,7 @@ export async function auditorOperations(auditor: Auditor) {
       payment,
       ruled: await auditor.frozen.rule(checkDigest(payment), ruling, anyway),
     }),
+    windUp: (bank: string, pay: boolean) => auditor.windingUp.run(bank, pay),
     audit: (at: AuditPosition) => auditPage(auditor, at),
     /** Returns a payment as stored, for a dispute. */
     payload: async (digest: string) => presentedMaterial(intake.kept(checkDigest(digest))),
@@ -167,6 +168,7 @@ function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
     books: () => scan('GET', '/books'),
     frozen: () => call('GET', '/frozen'),
     unfreeze: (payment, ruling, anyway) => call('POST', `/frozen/${checkDigest(payment)}/${ruling}`, { anyway }),
+    windUp: (bank, pay) => scan('POST', '/wind-up', { bank, pay }),
     audit: at => scan('POST', '/audit', at),
     payload: digest => call('GET', `/payloads/${checkDigest(digest)}`),
     proof: (serial, payload) => call('GET', `/proofs/${encodeURIComponent(serial)}${query({ payload })}`),

@@ -15,6 +15,7 @@ import { MemberNews } from '../shared/member-news.ts'
 import type { Output } from '../shared/output.ts'
 import { serviceNamed } from '../shared/services.ts'
 import { openAuditorHome } from './home.ts'
+import { hasLastStatement, lastRows } from './last-statement.ts'
 import type { Partitioned, Partitions } from './partitions.ts'
 
 export type BookedTransfer = Readonly<Record<'payload' | 'payee' | 'amount', string>>
@@ -42,11 +43,15 @@ export interface OthersBooks {
   readonly banks: ReadonlyMap<string, BankBooks>
   readonly vendors: ReadonlyMap<string, Partitioned<Sale>>
   readonly unchecked: readonly { readonly check: string; readonly reason: string }[]
+  /** Banks in the auditor's books that were removed, and are left out for want of a last statement. */
+  readonly endedBanks: readonly string[]
 }
 
 /** The banks that an audit names, and its number of rows. */
 export interface Extent {
   readonly banks: Set<string>
+  /** All banks that were removed, named or not. */
+  readonly ended: readonly string[]
   rows: number
 }
 
@@ -85,19 +90,26 @@ const referenceOf = (row: FieldReader): string =>
 const debitOf = (row: FieldReader): string =>
   /^(?:-|(?=0$))(\d{1,19})$/.exec(row.text('amount'))?.[1] ?? row.fail('amount', 'a debit')
 
+/** Returns what a row of a statement pays for a block, if anything. Throws `malformed`. */
+export function redeemedIn(row: FieldReader): BookedRedemption | undefined {
+  const kind = row.raw('kind')
+  if (kind === 'redeem') return { record: referenceOf(row), amount: String(row.amount('amount', limits.amount)) }
+  return kind === 'repay' ? { record: referenceOf(row).split('/')[0]!, amount: `-${debitOf(row)}` } : undefined
+}
+
 /** Picks transfers and redemptions from the rows of a statement. Throws `malformed`. */
 async function paidIn(rows: AsyncIterable<FieldReader>, partitions: Partitions): Promise<BankBooks> {
   const { transfers, redemptions }: BankBooks = { transfers: partitions.list(), redemptions: partitions.list() }
-  const add = (record: string, amount: bigint) => redemptions.add(record, { record, amount: String(amount) })
-  for await (const row of rows)
-    if (row.raw('kind') === 'redeem') add(referenceOf(row), row.amount('amount', limits.amount))
-    else if (row.raw('kind') === 'repay') add(referenceOf(row).split('/')[0]!, -BigInt(debitOf(row)))
+  for await (const row of rows) {
+    const redeemed = redeemedIn(row)
+    if (redeemed) redemptions.add(redeemed.record, redeemed)
     else if (row.raw('kind') === 'transfer') {
       const amount = debitOf(row)
       const payee = row.has('payee') ? row.hex('payee', 32) : 'nobody'
       const payload = referenceOf(row)
       transfers.add(payload, { payload, payee, amount })
     }
+  }
   return { transfers, redemptions }
 }
 
@@ -137,10 +149,15 @@ export async function othersBooks(output: Output, extent: Extent, partitions: Pa
   const unchecked: { check: string; reason: string }[] = []
   const { openBankHome } = await import('../bank/home.ts')
   const here = statOf(join(output.dir, 'bank', 'config.json')) && openBankHome(output.dir).name
-  const { name: auditor, own: settings, servicesFile } = openAuditorHome(output.dir)
-  for (const bank of new Set([settings.bank, ...extent.banks]))
+  const home = openAuditorHome(output.dir)
+  const { name: auditor, own: settings, servicesFile } = home
+  const stated = extent.ended.filter(bank => hasLastStatement(home, bank))
+  const endedBanks: string[] = []
+  for (const bank of new Set([settings.bank, ...extent.banks, ...stated]))
     try {
-      if (bank === here) banks.set(bank, await ownBooks(output, auditor, bank, partitions))
+      if (stated.includes(bank)) banks.set(bank, await paidIn(lastRows(home, bank), partitions))
+      else if (extent.ended.includes(bank)) endedBanks.push(bank)
+      else if (bank === here) banks.set(bank, await ownBooks(output, auditor, bank, partitions))
       else banks.set(bank, await remoteBooks(output, extent, bank, partitions))
     } catch (error) {
       unchecked.push({ check: `what ${bank} has paid`, reason: toMupibError(error).message })
@@ -153,5 +170,5 @@ export async function othersBooks(output: Output, extent: Extent, partitions: Pa
     } catch (error) {
       unchecked.push({ check: `what ${name} has delivered`, reason: toMupibError(error).message })
     }
-  return { banks, vendors, unchecked }
+  return { banks, vendors, unchecked, endedBanks }
 }

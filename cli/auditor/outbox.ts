@@ -166,11 +166,17 @@ export class Outbox implements Sender {
     return this.openTransfers().filter(settlement => this.#isFrozen(settlement))
   }
 
-  #isFrozen({ transfer, vendorName, shownUnder, perhapsPaidAt }: Settlement): boolean {
+  #isFrozen(settlement: Settlement): boolean {
+    const { transfer, vendorName, perhapsPaidAt } = settlement
     if (perhapsPaidAt) return true
     // a ruling needs the payment, which is not known until its vendor has presented it
     if (this.#isStranded(transfer!.statement) && vendorName !== '') return true
     // a thief could otherwise order more than the account holds, and be paid after the revocation
+    return this.mayBeThiefs(settlement)
+  }
+
+  /** Returns whether a transfer rests on the word of a key that is revoked by now. */
+  mayBeThiefs({ shownUnder }: Settlement): boolean {
     return shownUnder !== undefined && this.#context.home.members.isRevoked(shownUnder)
   }
 
@@ -194,8 +200,38 @@ export class Outbox implements Sender {
 
   /** Ends a transfer without sending it; undefined if it is not open any more. */
   takeOut(settlement: Settlement): Change | undefined {
-    const number = this.#transfers.of(settlement.transfer!.statement.bank).remove(settlement)
+    const worker = this.#transfers.of(settlement.transfer!.statement.bank)
+    const number = worker.remove(settlement)
+    // it may have held up others
+    if (!this.#isFrozen(settlement)) worker.retry()
     return number === undefined ? undefined : { operations: [this.#context.money.dropOpenTransfer(number)] }
+  }
+
+  /**
+   * Opens the orders that were only presumed to be paid by a removed bank, unless its last statement shows them, and ends
+   * the redemptions that it shows. What the bank had confirmed before `endedAt` stays paid: it cannot take back its word.
+   */
+  async correctAt(bank: string, endedAt: number, isShown: IsShown): Promise<void> {
+    const { money } = this.#context
+    const worker = this.#redemptions.of(bank)
+    await Promise.all([worker.settled(), this.whenSentTo(bank)])
+    const which = { limit: Number.POSITIVE_INFINITY, skips: isShown }
+    await this.#reopen(bank, await money.confirmedIn(bank, { from: endedAt }, which, this.#closing.signal), [], false)
+    const operations = [...worker.open.values()].filter(isShown).flatMap(redemption => {
+      if (!redemption.wasPaid) this.#banks.add(bank, -redemption.amount)
+      return [money.dropOpenRedemption(worker.remove(redemption)!), ...money.putRedeemed(redemption, Date.now())]
+    })
+    await this.#context.write([{ operations }])
+  }
+
+  /** Returns the payments whose transfers a removed bank had confirmed, although its last statement has not `listed` them. */
+  async deniedBy(bank: string, endedAt: number, listed: Pick<ReadonlySet<Digest>, 'has'>): Promise<Digest[]> {
+    const { money } = this.#context
+    const isDenied = (order: Confirmed['order']): order is Digest => typeof order === 'string' && !listed.has(order)
+    const which = { limit: Number.POSITIVE_INFINITY, skips: (order: Confirmed['order']) => !isDenied(order) }
+    const confirmed = await money.confirmedIn(bank, { from: 0, before: endedAt }, which, this.#closing.signal)
+    const repeated = [...this.#transfers.of(bank).open].filter(([number]) => money.wasConfirmed(number))
+    return [...confirmed.map(({ order }) => order), ...repeated.map(([, { payload }]) => payload)].filter(isDenied)
   }
 
   status(): Record<string, unknown> {
@@ -408,7 +444,12 @@ export class Outbox implements Sender {
     if (redeemed.length > 0) this.#transfers.retry()
   }
 
-  async #reopen(bank: string, orders: readonly Confirmed[], also: readonly WriteOp[]): Promise<void> {
+  async #reopen(
+    bank: string,
+    orders: readonly Confirmed[],
+    also: readonly WriteOp[],
+    wereConfirmed = true,
+  ): Promise<void> {
     const { money, log } = this.#context
     const transfers: OpenTransfer[] = []
     const redemptions: (readonly [number, OpenRedemption])[] = []
@@ -417,7 +458,10 @@ export class Outbox implements Sender {
       const number = this.next(isTransfer ? 'transfer' : 'redemption')
       if (isTransfer) transfers.push([number, money.settlement(order)!])
       else redemptions.push([number, order])
-      return [forget, isTransfer ? money.putOpenTransfer(number, order) : money.putOpenRedemption(number, order)]
+      return [
+        forget,
+        isTransfer ? money.putOpenTransfer(number, order, wereConfirmed) : money.putOpenRedemption(number, order),
+      ]
     })
     await this.#context.write([{ operations: [...also, ...reopening] }])
     if (orders.length === 0) return
@@ -436,6 +480,9 @@ export class Outbox implements Sender {
 
 /** Ends an open transfer by booking another one that its bank has paid. Returns false if that one does not count. */
 type BookInstead = (open: Settlement, paid: Paid) => Promise<boolean>
+
+/** Tells whether a bank's last statement shows an order. */
+export type IsShown = (order: Confirmed['order']) => boolean
 
 type OpenTransfer = readonly [number, Settlement]
 

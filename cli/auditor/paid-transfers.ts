@@ -1,6 +1,7 @@
 // Transfers that a bank has carried out for an auditor, as the auditor signed them: the bank has them although the
 // auditor's store is lost.
 
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
@@ -10,18 +11,37 @@ import { type CallerIdentity, replyBytes, signedCall } from '../shared/http.ts'
 import { transfersPerPage } from '../shared/parts.ts'
 import { serviceNamed } from '../shared/services.ts'
 import type { AuditorHome } from './context.ts'
+import type { Settlement } from './money-store.ts'
+import { isRoundedShare } from './settlement.ts'
 
 export type Paid = SignedStatement<Transfer>
+
+type Sale = Pick<Settlement, 'vendor' | 'replacedKeys' | 'worth' | 'withholdingBp'>
+
+/** Returns whether a transfer gives a vendor its share of a payment, rounded up or down. Any other may be a thief's. */
+export function isShare({ statement }: Paid, sale: Sale): boolean {
+  const isVendors = [sale.vendor, ...(sale.replacedKeys ?? [])].includes(toHex(statement.payee))
+  return isVendors && statement.amount > 0n && isRoundedShare(statement.amount, sale.worth, sale.withholdingBp)
+}
+
+/** Returns whether a transfer is the one that was ordered for a sale, or as good as that. */
+export function standsFor(paid: Paid, sale: Sale, ordered: Pick<Transfer, 'bank' | 'amount'>): boolean {
+  const { bank, payee, amount } = paid.statement
+  return isShare(paid, sale) || (bank === ordered.bank && amount === ordered.amount && toHex(payee) === sale.vendor)
+}
+
+/** Checks a transfer that a bank shows. Throws `malformed`, `bad_signature`. */
+export function readPaid(home: AuditorHome, bank: string, value: unknown): Paid {
+  const { payload, bank: payer } = statementFromJson('transfer', value).statement
+  if (payer !== bank) throw new MupibError('malformed', `${bank} shows a transfer for ${payer}`)
+  return readAuditorStatement('transfer', value, home, home.name, payload)
+}
 
 async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, query: string): Promise<Paid[]> {
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
   const reply = await signedCall(caller, peer, 'GET', `/transfers${query}`)
   const transfers = new FieldReader(reply, `the reply of ${bank}`, 'malformed').array('transfers', transfersPerPage)
-  return transfers.map(value => {
-    const { payload, bank: payer } = statementFromJson('transfer', value).statement
-    if (payer !== bank) throw new MupibError('malformed', `${bank} shows a transfer for ${payer}`)
-    return readAuditorStatement('transfer', value, home, home.name, payload)
-  })
+  return transfers.map(value => readPaid(home, bank, value))
 }
 
 /**

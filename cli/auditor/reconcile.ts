@@ -36,8 +36,7 @@ export interface Reconciled {
   }
   /** What could not be checked, and why. */
   readonly unchecked: OthersBooks['unchecked']
-  /** Banks in the auditor's books that were removed, and are left out. */
-  readonly endedBanks: readonly string[]
+  readonly endedBanks: OthersBooks['endedBanks']
   /** True if every check was made and holds. */
   readonly holds: boolean
 }
@@ -140,7 +139,7 @@ async function keepAudit(auditNow: Auditing, partitions: Partitions): Promise<Ke
   const settlements = partitions.list<SettledRow>()
   const strays = partitions.list<StrayRow>()
   const redemptions = partitions.list<RedeemedRow>()
-  const extent: Extent = { banks: new Set(), rows: 0 }
+  const extent = { banks: new Set<string>(), rows: 0 }
   const audit = await auditNow(page => {
     for (const row of page.settlements) settlements.add(row.payload, row)
     for (const row of page.strays) strays.add(row.payload, row)
@@ -150,12 +149,9 @@ async function keepAudit(auditNow: Auditing, partitions: Partitions): Promise<Ke
       if (bank !== undefined) extent.banks.add(bank)
     }
   })
-  const endedBanks = audit.endedBanks.filter(bank => extent.banks.has(bank))
-  for (const bank of endedBanks) extent.banks.delete(bank)
   return {
     ...audit,
-    endedBanks,
-    extent,
+    extent: { ...extent, ended: audit.endedBanks },
     in: at => ({ settlements: settlements.in(at), strays: strays.in(at), redemptions: redemptions.in(at) }),
   }
 }
@@ -223,7 +219,7 @@ function compareAll(partitions: Partitions, audit: KeptAudit, others: OthersBook
       tills: [...vendors.keys()],
     },
     unchecked,
-    endedBanks: audit.endedBanks,
+    endedBanks: others.endedBanks,
     holds: unchecked.length === 0 && checks.every(({ holds }) => holds),
   }
 }

@@ -16,6 +16,7 @@ import type { CertificateChecks } from '../shared/identity.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import type { AuditorHome, Change, Context } from './context.ts'
 import { isBelated } from './doubted-approvals.ts'
+import { banksWithLastStatement, lastTransfers } from './last-statement.ts'
 import { isUnbooked, paysVendor } from './lost-payments.ts'
 import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
@@ -65,10 +66,15 @@ export async function takeUpLost(
   const banks = home.members.all('bank').map(({ name }) => name)
   const isLeftOut = (bank: string): boolean =>
     bank !== home.own.bank && (without.includes(bank) || home.members.hasEnded('bank', bank))
-  const told = await Promise.all(banks.filter(bank => !isLeftOut(bank)).map(bank => paidBefore(context, parts, bank)))
+  // a bank counts as unasked in spite of its last statement, so that what is missing there waits for the operator
+  const stated = banksWithLastStatement(home).filter(bank => !without.includes(bank))
+  const asked = banks.filter(bank => !isLeftOut(bank) || stated.includes(bank))
+  const told = await Promise.all(asked.map(bank => paidBefore(context, parts, bank)))
   const unknown = told.flat()
   const undecided = unknown.filter(({ statement }) => !store.payments.hasFinalAnswer(statement.payload))
-  const paid: Paid = new Map(undecided.map(transfer => [transfer.statement.payload, transfer]))
+  // where two banks have paid, the own bank's comes last, and counts
+  const atOwn = undecided.filter(({ statement }) => statement.bank === home.own.bank && statement.amount > 0n)
+  const paid: Paid = new Map([...undecided, ...atOwn].map(transfer => [transfer.statement.payload, transfer]))
   const lost = await store.lostBlocks()
   // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
   // outside any block; payments that it accepted may be dated slightly ahead
@@ -102,10 +108,14 @@ export async function takeUpLost(
 /** Returns the transfers that a bank has paid and the store lacks. Throws `unreachable` and the like. */
 async function paidBefore(context: Context, { checks }: RecoveryParts, bank: string) {
   const { home } = context
+  const transfers =
+    bank !== home.own.bank && home.members.hasEnded('bank', bank)
+      ? lastTransfers(home, bank)
+      : paidTransfers({ identity: identityOf(home), checks }, home, bank)
   try {
     const unknown: SignedStatement<Transfer>[] = []
     // an old copy knows most of them, and millions would not fit into memory
-    for await (const transfer of paidTransfers({ identity: identityOf(home), checks }, home, bank))
+    for await (const transfer of transfers)
       if (isMissing(context, transfer.statement)) unknown.push(transfer)
     return unknown
   } catch (error) {
@@ -117,9 +127,10 @@ async function paidBefore(context: Context, { checks }: RecoveryParts, bank: str
 }
 
 function adviceOnSilent({ own, members }: AuditorHome, bank: string): string {
-  if (bank !== own.bank)
-    return `start it first; or, if it has never been this auditor's bank or stays away, add --without ${bank}`
-  return members.hasEnded('bank', bank) ? 'it was removed: name another in config.json' : 'start the bank first'
+  const hasEnded = members.hasEnded('bank', bank)
+  if (bank === own.bank) return hasEnded ? 'it was removed: name another in config.json' : 'start the bank first'
+  if (hasEnded) return 'get its last statement again, or remove that file'
+  return `start it first; or, if it has never been this auditor's bank or stays away, add --without ${bank}`
 }
 
 /** Returns blocks that are undecided in an old copy although the ledger has later ones. */

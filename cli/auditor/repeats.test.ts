@@ -88,7 +88,7 @@ it('gets the money for its old transfers after a till has emptied its account wi
   expect(await auditor.flush()).toMatchObject({ undone: 0 })
   expect(world.bank.account(toHex(world.vendor.key.publicKey)).balance).toBe(30n)
   // the search for redemptions may pass millions of transfers, and a stop does not wait for it
-  const [bank, , which, signal] = scans.mock.calls.find(([, , { skipsTransfers }]) => skipsTransfers)!
+  const [bank, , which, signal] = scans.mock.calls.find(([, , { skips }]) => skips)!
   await auditor.outbox.close()
   await expect(auditor.context.money.confirmedIn(bank, { from: 0 }, which, signal)).rejects.toThrow()
 })

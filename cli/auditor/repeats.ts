@@ -36,6 +36,8 @@ interface OpenOrders {
   reopen(bank: string, orders: readonly Confirmed[], operations: readonly WriteOp[]): Promise<void>
 }
 
+const isTransfer = (order: Confirmed['order']): boolean => typeof order === 'string'
+
 const fieldsOf = (reply: unknown): FieldReader => new FieldReader(reply, "the bank's reply", 'malformed')
 
 export class Repeats {
@@ -159,7 +161,7 @@ export class Repeats {
     if (!span?.before || span.redemptionsFrom === span.before || this.#orders.countAt(bank).redemptions >= page) return
     const left = { ...span, from: Math.max(span.from, span.redemptionsFrom ?? 0) }
     const begun = performance.now()
-    const orders = await money.confirmedIn(bank, left, { limit: page + 1, skipsTransfers: true }, this.#caller.signal)
+    const orders = await money.confirmedIn(bank, left, { limit: page + 1, skips: isTransfer }, this.#caller.signal)
     this.#addRest(bank, begun)
     const noted = money.putUnrepeated(bank, { ...span, redemptionsFrom: orders[page]?.time ?? span.before })
     await this.#orders.reopen(bank, orders.slice(0, page), [noted])

@@ -146,6 +146,12 @@ function addOperatorRoutes(server: FastifyInstance, operations: AuditorOperation
       fields.end()
       return operations.unfreeze(params.digest, ruling, anyway)
     })
+  server.post('/wind-up', ({ body }) => {
+    const fields = new FieldReader(body, 'wind-up', 'bad_input')
+    const [bank, pay] = [fields.text('bank'), fields.boolean('pay', false)]
+    fields.end()
+    return operations.windUp(bank, pay)
+  })
   server.post('/audit', operatorScan, request => operations.audit(auditPositionOf(request.body)))
   server.get<{ Params: { serial: string }; Querystring: { payload?: string } }>('/proofs/:serial', request =>
     operations.proof(request.params.serial, request.query.payload),

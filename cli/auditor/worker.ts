@@ -59,11 +59,12 @@ export class Worker<T> {
 
   /** Takes an item out without sending it. Returns its number, if it was open. */
   remove(item: T): number | undefined {
-    const [number] = [...this.open].find(([, open]) => open === item) ?? []
-    if (number === undefined) return undefined
-    this.#end(number)
-    this.retry()
-    return number
+    for (const [number, open] of this.open)
+      if (open === item) {
+        this.#end(number)
+        return number
+      }
+    return undefined
   }
 
   #end(number: number): void {

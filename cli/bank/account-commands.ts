@@ -1,4 +1,4 @@
-// The commands `bank open|accounts|deposit|debit|statement|books`: accounts and what moved on them.
+// The commands `bank open|accounts|deposit|debit|statement|last-statement|books`: accounts and what moved on them.
 import { randomUUID } from 'node:crypto'
 import { parseAmount } from '../../proto/money.ts'
 import { underWay } from '../shared/interrupt.ts'
@@ -33,6 +33,7 @@ export function addAccountCommands(bank: Command): void {
   addCash(bank, 'deposit', 'book money that came in')
   addCash(bank, 'debit', 'book money that is paid out, or take back a wrong deposit')
   addStatement(bank)
+  addLastStatement(bank)
   addBooks(bank)
 }
 
@@ -122,6 +123,22 @@ function addStatement(bank: Command): void {
         if (options.csv === true) process.stdout.write(statementsToCsv(statements))
         else output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(statementText).join('\n\n')))
       })
+    })
+}
+
+function addLastStatement(bank: Command): void {
+  bank
+    .command('last-statement <auditor>')
+    .description('once this bank is stopped and removed: write the file that an auditor needs for "auditor wind-up"')
+    .option('--out <folder>', "where to write it; it belongs beside the auditor's config.json", '.')
+    .examples('mupib bank last-statement auditor --out .mupib/auditor')
+    .does(async (output, auditor: string, { out }: { out: string }) => {
+      const { writeLastStatement } = await import('./last-statement.ts')
+      output.result(
+        await writeLastStatement(output.dir, auditor, out),
+        ({ file, rows, hasAccount }) =>
+          `wrote ${file}: ${hasAccount ? `${rows} rows` : `${auditor} has no account here`}; it counts only if the bank was removed before now`,
+      )
     })
 }
 

@@ -1,5 +1,6 @@
 // The bank's answers as JSON and CSV.
 
+import { join } from 'node:path'
 import { toHex } from '../../proto/bytes.ts'
 import { proofToJson, type VerdictProof } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
@@ -35,7 +36,7 @@ export const accountToJson = ({ key, name, role, balance }: AccountWithBalance):
   balance: balance.toString(),
 })
 
-const rowToJson = ({ time, amount, balance, ...rest }: StatementRow): StatementRowJson => ({
+export const rowToJson = ({ time, amount, balance, ...rest }: StatementRow): StatementRowJson => ({
   ...rest,
   time: isoTime(time),
   amount: amount.toString(),
@@ -63,6 +64,9 @@ export async function wholeStatement(
     pages.push(await page(after))
   return { account: pages.at(-1)!.account, rows: pages.flatMap(({ rows }) => rows) }
 }
+
+/** Returns where a folder has a bank's last statement (last-statement.ts). */
+export const lastStatementFile = (folder: string, bank: string): string => join(folder, `last-statement-${bank}.jsonl`)
 
 const csvFields = ['entry', 'time', 'kind', 'reference', 'amount', 'balance'] as const
 

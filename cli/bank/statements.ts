@@ -80,7 +80,11 @@ export interface BooksReport {
 }
 
 /** Returns a page of the account's entries after the one with a number, oldest first. Throws `no_account`. */
-export async function statementOf({ accounts }: Context, account: AccountId, after: number): Promise<StatementRow[]> {
+export async function statementOf(
+  { accounts }: Pick<Context, 'accounts'>,
+  account: AccountId,
+  after: number,
+): Promise<StatementRow[]> {
   if (!accounts.account(account)) throw noAccountError(account)
   const entries = await accounts.entriesOf(account, after, statementRowsMax)
   return entries.map(entry => {

@@ -9,7 +9,16 @@ import { readCertificateFile } from './actor-home.ts'
 import { FieldReader } from './config.ts'
 import { durationMs, ratePerSecond } from './durations.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
-import { createKeyFile, parsePublicKey, readBytes, readJson, writeAtomic, writeKeyFile, writeOnce } from './files.ts'
+import {
+  createKeyFile,
+  linesOf,
+  parsePublicKey,
+  readBytes,
+  readJson,
+  writeAtomic,
+  writeKeyFile,
+  writeOnce,
+} from './files.ts'
 import { table, toJson } from './output.ts'
 import { outputFile, outputFolder } from './output-paths.ts'
 
@@ -27,6 +36,17 @@ describe('files', () => {
     fs.writeFileSync(`${file}.${process.pid}`, 'older')
     expect([writeOnce(file, 'first'), writeOnce(file, 'second')]).toEqual([true, false])
     expect(fs.readdirSync(dir).map(name => fs.readFileSync(path.join(dir, name), 'utf8'))).toEqual(['first', 'older'])
+  })
+
+  it('are read line by line across blocks, up to a line that is too long', async () => {
+    const file = path.join(dir, 'lines')
+    const written = Array.from({ length: 500 }, (_, length) => 'é'.repeat(length))
+    fs.writeFileSync(file, [...written, 'x'.repeat(70_000), ''].join('\n'))
+    const read: string[] = []
+    await expect(async () => {
+      for await (const line of linesOf(file, 'bad_input')) read.push(Buffer.from(line).toString())
+    }).rejects.toEqual(withCode('bad_input'))
+    expect(read).toEqual(written)
   })
 
   it('are written whole or not at all, and replaced in one step', () => {

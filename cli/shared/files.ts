@@ -8,6 +8,7 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  readSync,
   renameSync,
   rmdirSync,
   rmSync,
@@ -17,6 +18,7 @@ import {
 } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import { dirname, isAbsolute, join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { syncPath } from '../../node/storage/folders.ts'
 import { fromHex, toHex } from '../../proto/bytes.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
@@ -85,6 +87,28 @@ export function parseJsonFile(bytes: Uint8Array, file: string, code: ErrorCode):
   } catch (error) {
     const fault = error instanceof MupibError ? 'cannot be read' : 'is not JSON'
     throw new MupibError(code, `${file} ${fault}: ${(error as Error).message}`)
+  }
+}
+
+const lineBytesMax = 64 * 1024
+
+/** Yields the lines of a file of any size. Unlike `readline`, it throws the given code before an endless line fills the memory. */
+export async function* linesOf(file: string, code: ErrorCode): AsyncGenerator<Uint8Array> {
+  const handle = openSync(file, 'r')
+  try {
+    for (let position = 0; ; await nextTurn()) {
+      const buffer = Buffer.alloc(lineBytesMax)
+      if (readSync(handle, buffer, 0, lineBytesMax, position) === 0) return
+      let from = 0
+      for (let end = buffer.indexOf('\n'); end >= 0; end = buffer.indexOf('\n', from)) {
+        yield buffer.subarray(from, end)
+        from = end + 1
+      }
+      if (from === 0) throw new MupibError(code, `${file} has a line that is cut off or too long`)
+      position += from
+    }
+  } finally {
+    closeSync(handle)
   }
 }
 

@@ -53,7 +53,7 @@ export const actorPrefixes = {
   trustStep: 0x28, // user (32), number over all auditors (8) → the ledger's certified answer to that block
   settlement: 0x29, // payload digest (32) → what the vendor is paid for it
   vendorTotals: 0x2a, // vendor's public key (32) → what it is due, and what was paid
-  openTransfer: 0x2b, // number (8) → a signed transfer that the bank has not confirmed
+  openTransfer: 0x2b, // number (8) → the payment of a transfer that the bank has to confirm, and whether it had before
   openRedemption: 0x2c, // number (8) → user, number of a block and bank: consumed tokens that the bank has not paid for
   redeemed: 0x2d, // user (32), number (8), name of a bank → what it paid for a block's tokens
   blockBooks: 0x2e, // user (32), number (8) → books and risk of a decided block
