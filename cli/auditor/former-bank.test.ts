@@ -219,6 +219,10 @@ it('asks a bank that was left out about a transfer that its vendor hides', async
   await expect(auditor.frozen.rule(frozen, 'cancel')).rejects.toMatchObject({ code: 'unreachable' })
   bringBack()
   expect([await auditor.frozen.rule(frozen, 'pay', true), received()]).toEqual(['paid_already', [8n, 0n]])
+  // for the sale whose share was rounded up
+  auditor = await world.restartAuditor(() => {}, true)
+  await expectSettled([8n, 0n])
+  expect(await booksJson(auditor)).toMatchObject({ decided: { paid: 8n } })
 })
 
 it('keeps its doubt although the bank answers a second recovery', async () => {

@@ -22,6 +22,7 @@ import { paidTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
 import type { KeptOpenPayment, LostBlock, TakenPayment } from './store.ts'
+import { bookRoundedUp, isRoundedUp } from './unasked-banks.ts'
 
 interface RulingParts {
   readonly settling: Settling
@@ -88,6 +89,7 @@ export async function takeUpLost(
   const strays = unknown.filter(({ statement }) => isStray(context, statement))
   const strayRows = await money.replaceStrays(home.own.bank, strays)
   await context.write([
+    ...(await bookRoundedUp(context, parts.settling, unknown)),
     ...unbooked.map(transfer => bookPaid(parts, transfer)),
     ...elsewhere.flatMap(transfer => takeUpTransfer(parts, transfer)),
     ...(await forgetWaiting(context, parts, paid)),
@@ -116,7 +118,7 @@ async function paidBefore(context: Context, { checks }: RecoveryParts, bank: str
     const unknown: SignedStatement<Transfer>[] = []
     // an old copy knows most of them, and millions would not fit into memory
     for await (const transfer of transfers)
-      if (isMissing(context, transfer.statement)) unknown.push(transfer)
+      if (isMissing(context, transfer.statement) || isRoundedUp(context, transfer)) unknown.push(transfer)
     return unknown
   } catch (error) {
     const { code, message } = toMupibError(error)

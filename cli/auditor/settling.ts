@@ -143,7 +143,7 @@ export class Settling {
   }
 
   /**
-   * Takes an open transfer out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
+   * Takes a settlement's open transfer, if it has one, out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
    * the payment, which is ordered again because the bank may have lost it since, unless it was removed. Otherwise a
    * transfer of nothing is ordered, which the bank remembers even if this store is lost.
    */
@@ -152,10 +152,11 @@ export class Settling {
     const transfer = paid ?? this.sign(open.payload, open.vendor, 0n)
     const { bank, amount, payee } = transfer.statement
     const vendor = toHex(payee)
-    const less = this.#totalsWith(open.vendor, -open.transfer!.statement.amount)
+    const ordered = open.transfer?.statement.amount ?? 0n
+    const less = this.#totalsWith(open.vendor, -ordered)
     this.#totals.set(open.vendor, less)
     // the fraction stays, because later transfers may have paid it
-    const due = open.due + (amount - open.transfer!.statement.amount) * 10_000n
+    const due = open.due + (amount - ordered) * 10_000n
     const settlement = { ...open, vendor, due, transfer, ...undoubted }
     const isOpen = !home.members.hasEnded('bank', bank)
     const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), isOpen)
