@@ -607,6 +607,7 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     admit(world.net, gold.certificate, 1n)
     const server = createServer({ identity: gold, checks: new CertificateChecks(gold.roots) })
     server.get('/transfers', { config: { access: ['auditor'] } }, async () => ({ transfers: [] }))
+    server.post('/transfers', { config: { access: ['auditor'] } }, async () => ({ results: [] }))
     await world.serve('gold', server)
     const home = openAuditorHome(world.home({ trust, bank: 'gold' }))
     const second = await world.auditorAt(home, createMemoryDatabase(), true)
@@ -630,6 +631,7 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     const server = createServer({ identity: silver, checks: new CertificateChecks(silver.roots) })
     const transfers = [statementToJson(transfer)]
     server.get('/transfers', { config: { access: ['auditor'] } }, async () => ({ transfers }))
+    server.post('/transfers', { config: { access: ['auditor'] } }, async () => ({ results: [] }))
     await world.serve('silver', server)
     await expect(world.auditorAt(first.home, createMemoryDatabase(), true)).rejects.toThrow('silver repeats')
     world.without.push('silver')

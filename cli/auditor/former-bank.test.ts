@@ -225,6 +225,43 @@ it('asks a bank that was left out about a transfer that its vendor hides', async
   expect(await booksJson(auditor)).toMatchObject({ decided: { paid: 8n } })
 })
 
+it.for(['asked', 'left out'])(
+  'recalls a hidden transfer that the former bank has not paid, if that is %s',
+  async how => {
+    let bringBack = (): void => {}
+    const digest = await sellToBob(5n, () => {
+      bringBack = hideBank()
+    })
+    await auditor.flush()
+    await auditor.outbox.close()
+    const hidden = auditor.context.money.settlement(digest)!.transfer!
+    bringBack()
+    hideTransfers()
+    await (how === 'asked' ? recover('same') : recover('same', 'bank'))
+    for (const row of await auditor.frozen.list()) await auditor.frozen.rule(row.payment, 'pay')
+    await auditor.flush()
+    await world.restartBank(() => {})
+    const { results } = await world.bank.transfer([hidden], kiosk.till.home.certificate)
+    expect([results[0]!.state, received()]).toEqual(['recalled', [8n, 4n]])
+  },
+)
+
+it('can recall nothing far ahead, and take no recall back; no vendor can recall anything', async () => {
+  const { statement } = auditor.context.money.settlement(payment)!.transfer!
+  const [own, vendors] = [auditor.home.certificate, kiosk.till.home.certificate]
+  const stateOf = async (by: typeof own, time: number) =>
+    (await world.bank.transfer([signStatement({ ...statement, time }, auditor.home.key)], by)).results[0]!.state
+  await expect(world.bank.transfer([], vendors, 1)).rejects.toMatchObject({ code: 'wrong_role' })
+  for (const upTo of [Number.MAX_SAFE_INTEGER, 1]) await world.bank.transfer([], own, upTo)
+  const now = Date.now()
+  const states = [
+    await stateOf(vendors, now),
+    await stateOf(own, now),
+    await stateOf(vendors, now + clockSkewMsMax + 1),
+  ]
+  expect(states).toEqual(['recalled', 'repeated', 'repeated'])
+})
+
 it('keeps its doubt although the bank answers a second recovery', async () => {
   await auditor.flush()
   hideTransfers()

@@ -18,7 +18,7 @@ import { atMost } from '../shared/timers.ts'
 import type { Change, Context } from './context.ts'
 import type { BankExposure } from './exposure.ts'
 import type { Confirmed, OpenRedemption, Settlement } from './money-store.ts'
-import { type Paid, paidTransfer } from './paid-transfers.ts'
+import { type Paid, paidTransfer, recallTransfers } from './paid-transfers.ts'
 import { Repeats } from './repeats.ts'
 import type { Sender } from './settling.ts'
 import type { KeptBlockAnswer } from './store.ts'
@@ -190,11 +190,13 @@ export class Outbox implements Sender {
     return this.#transfers.of(bank).settled()
   }
 
-  /** Returns what one bank has paid for a payment. Throws what asking throws. */
+  /** Returns what one bank has paid for a payment, after the recall that a recovery has left out. Throws what asking throws. */
   async paidAt(bank: string, payment: Digest): Promise<Settlement['transfer']> {
-    const { home } = this.#context
+    const { home, store } = this.#context
     // a thief can name any
     if (!home.members.find('bank', bank) || home.members.hasEnded('bank', bank)) return undefined
+    const unaskedUpTo = store.unaskedUpTo(bank)
+    if (unaskedUpTo > 0) await recallTransfers(this.#caller, home, bank, unaskedUpTo)
     return paidTransfer(this.#caller, home, bank, payment)
   }
 

@@ -7,9 +7,11 @@ import type { Digest } from '../../proto/hash.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import { readAuditorStatement, statementFromJson } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
+import { toMupibError } from '../shared/errors.ts'
 import { type CallerIdentity, replyBytes, signedCall } from '../shared/http.ts'
 import { transfersPerPage } from '../shared/parts.ts'
 import { serviceNamed } from '../shared/services.ts'
+import { clockSkewMsMax } from '../shared/signed-http.ts'
 import type { AuditorHome } from './context.ts'
 import type { Settlement } from './money-store.ts'
 import { isRoundedShare } from './settlement.ts'
@@ -42,6 +44,19 @@ async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, quer
   const reply = await signedCall(caller, peer, 'GET', `/transfers${query}`)
   const transfers = new FieldReader(reply, `the reply of ${bank}`, 'malformed').array('transfers', transfersPerPage)
   return transfers.map(value => readPaid(home, bank, value))
+}
+
+/**
+ * Has a bank refuse from vendors what the auditor has signed up to a time (milliseconds since 1970). Only then is its answer
+ * final: a vendor could hide an unpaid transfer, be paid at another bank, and bring it afterwards. Throws what asking throws.
+ */
+export async function recallTransfers(caller: CallerIdentity, home: AuditorHome, bank: string, upTo: number) {
+  const peer = serviceNamed(home.servicesFile, bank, 'bank')
+  // the clock of a lost store may have been ahead
+  const recallUpTo = upTo + clockSkewMsMax
+  await signedCall(caller, peer, 'POST', '/transfers', { transfers: [], recallUpTo }).catch(error => {
+    if (toMupibError(error).code !== 'no_account') throw error
+  })
 }
 
 /**

@@ -18,7 +18,7 @@ import type { AuditorHome, Change, Context } from './context.ts'
 import { isBelated } from './doubted-approvals.ts'
 import { banksWithLastStatement, lastTransfers } from './last-statement.ts'
 import { isUnbooked, paysVendor } from './lost-payments.ts'
-import { paidTransfers } from './paid-transfers.ts'
+import { paidTransfers, recallTransfers } from './paid-transfers.ts'
 import { pendingAnswer } from './rules.ts'
 import type { Settling } from './settling.ts'
 import type { KeptOpenPayment, LostBlock, TakenPayment } from './store.ts'
@@ -110,14 +110,10 @@ export async function takeUpLost(
 /** Returns the transfers that a bank has paid and the store lacks. Throws `unreachable` and the like. */
 async function paidBefore(context: Context, { checks }: RecoveryParts, bank: string) {
   const { home } = context
-  const transfers =
-    bank !== home.own.bank && home.members.hasEnded('bank', bank)
-      ? lastTransfers(home, bank)
-      : paidTransfers({ identity: identityOf(home), checks }, home, bank)
   try {
     const unknown: SignedStatement<Transfer>[] = []
     // an old copy knows most of them, and millions would not fit into memory
-    for await (const transfer of transfers)
+    for await (const transfer of paidBy(home, checks, bank))
       if (isMissing(context, transfer.statement) || isRoundedUp(context, transfer)) unknown.push(transfer)
     return unknown
   } catch (error) {
@@ -126,6 +122,14 @@ async function paidBefore(context: Context, { checks }: RecoveryParts, bank: str
       hint: adviceOnSilent(home, bank),
     })
   }
+}
+
+async function* paidBy(home: AuditorHome, checks: CertificateChecks, bank: string) {
+  if (bank !== home.own.bank && home.members.hasEnded('bank', bank)) return yield* lastTransfers(home, bank)
+  const caller = { identity: identityOf(home), checks }
+  // the own bank pays only once anyway
+  if (bank !== home.own.bank) await recallTransfers(caller, home, bank, Date.now())
+  yield* paidTransfers(caller, home, bank)
 }
 
 function adviceOnSilent({ own, members }: AuditorHome, bank: string): string {

@@ -265,6 +265,15 @@ export class AccountStore implements BooksView {
     return operations
   }
 
+  /** Returns up to when an auditor had signed the transfers that it has recalled, in milliseconds since 1970. */
+  recalledUpTo(auditor: AccountId): number {
+    return numberAt(this.#database, actorKey(actorPrefixes.recalledUpTo, auditor)) ?? -1
+  }
+
+  putRecalledUpTo(auditor: AccountId, time: number): WriteOp {
+    return putNumber(actorKey(actorPrefixes.recalledUpTo, auditor), time)
+  }
+
   /** Stores that the bank started, and the time of the last entry in its books. */
   putStart(startedAt: number, isRecovery: boolean): WriteOp {
     const booksUpTo = this.entry(this.lastEntry())?.time ?? 0

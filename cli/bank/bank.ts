@@ -396,8 +396,9 @@ export class Bank {
   async transfer(
     transfers: readonly SignedStatement<Transfer>[],
     by: Certificate,
+    recallUpTo?: number,
   ): Promise<{ results: Transferred[] } & SinceStart> {
-    return { ...(await payTransfers(this.#context, transfers, by)), startedAt: this.#startedAt }
+    return { ...(await payTransfers(this.#context, transfers, by, recallUpTo)), startedAt: this.#startedAt }
   }
 
   /** Sums up the starts after a time, in milliseconds since 1970. */

@@ -96,7 +96,7 @@ const givenUp = {
 const transferred = object({
   payload: hex(32),
   amount,
-  state: { type: 'string', enum: ['paid', 'repeated', 'insufficient_funds', 'no_account'] },
+  state: { type: 'string', enum: ['paid', 'repeated', 'insufficient_funds', 'no_account', 'recalled'] },
 })
 const paidFor = object({ record: hex(32), auditor: hex(32), user: hex(32), number, tokens: count, amount, time })
 const books = object({
@@ -184,10 +184,10 @@ export const bankSchemas = {
     { body: object({ auditor: text, after: count }) },
   ),
   transfer: route(
-    'pays vendors from the account of the auditor that signed it; without transfers, says only since when the bank runs',
+    'pays vendors from the account of the auditor that signed it; without transfers, says only since when the bank runs. recallUpTo: vendors can no longer bring what the calling auditor has signed up to this time',
     object({ results: list(transferred), balance: amount, startedAt: count }),
     {
-      body: object({ transfers: list(statement, batchMax) }),
+      body: object({ transfers: list(statement, batchMax) }, { recallUpTo: count }),
     },
   ),
   starts: route(

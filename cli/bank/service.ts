@@ -169,14 +169,14 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
       return bank.redeem(answers.map(fromHex), isOwn(request, bank) ? 'operator' : callerOf(request), givenUp)
     },
   )
-  server.post<{ Body: { transfers: readonly StatementJson[] } }>(
+  server.post<{ Body: { transfers: readonly StatementJson[]; recallUpTo?: number } }>(
     '/transfers',
     { config: { access: ['auditor', 'vendor'], work: workOf.transfer }, schema: transfer, bodyLimit: bodyLimits.batch },
     request => {
       const transfers = request.body.transfers.map(({ content, signature }) =>
         decodeStatement('transfer', fromHex(content), bytesOfHex(signature)),
       )
-      return bank.transfer(transfers, callerOf(request))
+      return bank.transfer(transfers, callerOf(request), request.body.recallUpTo)
     },
   )
   server.get<{ Querystring: { after: string } }>(

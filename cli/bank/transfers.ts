@@ -6,6 +6,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { createAmount } from '../../proto/money.ts'
 import { type SignedStatement, type Transfer, verifyStatement } from '../../proto/statements.ts'
 import { transfersPerPage } from '../shared/parts.ts'
+import { clockSkewMsMax } from '../shared/signed-http.ts'
 import { type AccountId, cancelEvent, transferEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 import type { Context } from './context.ts'
@@ -16,7 +17,7 @@ type Signed = SignedStatement<Transfer>
 export interface Transferred {
   readonly payload: Digest
   readonly amount: bigint
-  readonly state: 'paid' | 'repeated' | 'insufficient_funds' | 'no_account'
+  readonly state: 'paid' | 'repeated' | 'insufficient_funds' | 'no_account' | 'recalled'
 }
 
 /**
@@ -49,18 +50,26 @@ function payerOf(
  * Carries out an auditor's transfers in order, in one write. One that lacks money or payee may be retried. Throws
  * `no_account`, `conflict` if a payment was already paid for with other content, and whatever is wrong with a
  * signature.
+ * @param recallUpTo from now on, no vendor can bring what this auditor has signed up to then (milliseconds since 1970).
+ *   Throws `wrong_role` for a vendor.
  */
 export async function payTransfers(
   context: Context,
   transfers: readonly Signed[],
   by: Certificate,
+  recallUpTo?: number,
 ): Promise<{ results: Transferred[]; balance: bigint }> {
+  if (recallUpTo !== undefined && by.role !== 'auditor')
+    throw new MupibError('wrong_role', 'only an auditor can recall transfers')
   const payers = transfers.map((signed, i) => payerOf(context, signed, by, `transfers[${i}]`))
   const own = context.accounts.accountOf(by)
   return context.books.run(async () => {
     if (!context.accounts.account(own)) throw noAccountError(own)
     const draft = context.draft()
     const results = transfers.map((signed, i) => pay(context, draft, signed, payers[i], by.role === 'auditor'))
+    // a thief of the key could otherwise recall all that the next key will ever sign
+    const upTo = Math.min(recallUpTo ?? 0, Date.now() + clockSkewMsMax)
+    if (upTo > 0 && upTo > context.accounts.recalledUpTo(own)) draft.add(context.accounts.putRecalledUpTo(own, upTo))
     await context.write(draft.operations)
     return { results, balance: draft.balanceOf(own) }
   })
@@ -73,10 +82,11 @@ function pay(
   auditor: AccountId | undefined,
   isAuditors: boolean,
 ): Transferred {
-  const { payload, payee, amount } = signed.statement
+  const { payload, payee, amount, time } = signed.statement
   const account = accounts.payeeOf(toHex(payee))
   if (auditor === undefined || (amount > 0n && accounts.account(account)?.role !== 'vendor'))
     return { payload, amount, state: 'no_account' }
+  if (!isAuditors && time <= accounts.recalledUpTo(auditor)) return { payload, amount, state: 'recalled' }
   const occasion = { reference: payload, time: Date.now(), amount: createAmount(amount) }
   const posted = draft.post(amount > 0n ? transferEvent(occasion, auditor, account) : cancelEvent(occasion, auditor))
   switch (posted.outcome) {

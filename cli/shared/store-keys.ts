@@ -40,6 +40,7 @@ export const actorPrefixes = {
   unbackedByParty: 0x91, // public key (32), channel digest (32) → nothing; the same, for its client and for its vendor
   ledgerSpent: 0x92, // nothing → how much of a day's budget on the ledger the customers of a bank or an auditor had used, and when
   refusedUpTo: 0x93, // public key (32) → when it signed the newest booking that the bank refused
+  recalledUpTo: 0x94, // auditor's public key (32) → the time up to which only the auditor itself may bring its transfers
   channelsRecovered: 0x3f, // nothing → time of the last recovery; the store was an old copy once, and takes over channels of the lost one
 
   user: 0x20, // user (32) → the auditor's state for a user: terms, last own block
