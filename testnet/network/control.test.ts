@@ -14,6 +14,7 @@ import { killActor, killUnder, pauseActor, stopActor, stopNetwork } from './cont
 import { type Actor, networkFiles } from './folders.ts'
 import { upNetwork } from './network.ts'
 import { processesOf } from './process-table.ts'
+import { networkStatus } from './status.ts'
 import { killStrays } from './strays.ts'
 
 let home: string
@@ -182,6 +183,16 @@ describe.skipIf(process.platform !== 'linux')('a process is found', () => {
     await bystander(['--dir', 'net', 'testnet', 'restart', 'bank', 'serve'], idle, home)
     expect(found(dir)).toEqual([[validator.pid], [service.pid]])
     expect(processesOf({ ...bank, folder: path.join(home, 'elsewhere') })).toEqual([])
+  })
+
+  test('beside a wrapper with the same command line', async () => {
+    const files = network()
+    const { command, runFile } = files.bank
+    const pids = [(await bystander(command)).pid!, (await bystander(command)).pid!]
+    for (const pid of pids) {
+      writeRunFile(runFile, { pid, startedAt: '', peerId: '', multiaddrs: [], http: 'http://127.0.0.1:1' })
+      expect((await networkStatus(files)).bank).toMatchObject({ pid, state: 'silent' })
+    }
   })
 
   test('whose folder was deleted', async () => {

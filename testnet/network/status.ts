@@ -48,9 +48,11 @@ function runOf(actor: Actor): RunInfo | undefined {
 }
 
 async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Promise<ActorStatus> {
-  const entry = processesOf(actor, processes)[0]
-  if (!entry) return { name: actor.name, state: 'dead' }
+  const entries = processesOf(actor, processes)
+  if (entries.length === 0) return { name: actor.name, state: 'dead' }
   const run = runOf(actor)
+  // a wrapper such as `timeout` has the same command line
+  const entry = entries.find(({ pid }) => pid === run?.pid) ?? entries[0]!
   const clock = clockShiftOf(actor)
   const known = {
     name: actor.name,
