@@ -51,6 +51,13 @@ const party = (names: RegExp, others: string) =>
     member: z.string().regex(names, `bank, bank-2, auditor, auditor-2, or ${others}, such as vendor-1`),
   })
 
+const storeLoss = z.strictObject({
+  nodes: targets,
+  rejoin: z.boolean().default(true),
+  /** An auditor recovers without asking this bank. */
+  without: z.enum(['bank', 'bank-2']).optional(),
+})
+
 /** For a fault that has no options. */
 const plain = z.strictObject({}).transform(() => ({}))
 
@@ -117,8 +124,10 @@ const actions = {
   }),
   diskFull: z.strictObject({ nodes: targets }),
   ioError: z.strictObject({ nodes: targets }),
-  oldSnapshot: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
-  wipe: z.strictObject({ nodes: targets, rejoin: z.boolean().default(true) }),
+  oldSnapshot: storeLoss,
+  wipe: storeLoss,
+  /** Tills put away the transfers that they have got so far, and show them to nobody. */
+  hideTransfers: plain,
   restartWallets: plain,
   oldWallet: plain,
   /** Backups are made when it begins, and restored when it ends. */
@@ -171,7 +180,11 @@ const actions = {
   /** Honest users have no money at their banks until the fault ends. */
   emptyAccounts: plain,
   /** The authority ends a membership for good. Whoever names a removed bank then names the first. */
-  remove: z.strictObject({ member: z.enum(['bank-2', 'auditor-2', 'auditor-3', 'auditor-4']) }),
+  remove: z.strictObject({
+    member: z.enum(['bank-2', 'auditor-2', 'auditor-3', 'auditor-4']),
+    /** When auditors get a bank's last statement: at its removal, or after all faults. Left out, they never do. */
+    lastStatement: z.enum(['early', 'late']).optional(),
+  }),
   /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
   join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
 } as const
@@ -423,6 +436,14 @@ export const changesCertificate = (faults: readonly Fault[], party: string): boo
 /** Returns whether a fault gives a party an old or an empty store. */
 export const isLossOf = (party: string, fault: Fault): boolean =>
   (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
+
+/** Returns when auditors get a removed bank's last statement, if they do. */
+export const lastStatementIn = ({ faults }: Manifest) =>
+  faults.flatMap(fault => (fault.action === 'remove' && fault.lastStatement) || []).at(0)
+
+/** Returns the banks that an auditor's recoveries do not ask. */
+export const banksLeftOut = ({ faults }: Manifest, auditor: string): string[] =>
+  faults.flatMap(fault => (isLossOf(auditor, fault) && 'without' in fault && fault.without) || [])
 
 /** Returns whether a fault lets a thief answer in a member's place. */
 export const isImpostorOf = (name: string, fault: Fault): boolean =>

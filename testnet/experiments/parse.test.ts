@@ -360,6 +360,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     flood: '{by: stranger, what: connections}',
     revoke: '{member: auditor}',
     oldWallet: '{}',
+    hideTransfers: '{}',
     restartWallets: '{}',
     restoreWallets: '{}',
     changeBank: '{party: users}',

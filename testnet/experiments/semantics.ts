@@ -163,6 +163,10 @@ function idleIn(fault: Fault, at: number, { network, load }: Manifest): Flaw[] {
   const replaced = fault.action === 'wipe' || fault.action === 'oldSnapshot' ? fault.nodes : []
   if (load.channels && replaced.some(name => /^(all$|till$|client-)/.test(name)))
     return [{ path, message: 'does not reach the stores of channels', hint: 'name other processes' }]
+  if ('without' in fault && fault.without && (network.banks < 2 || !replaced.every(name => /^auditor(-|$)/.test(name))))
+    return [{ path: [...path, 'without'], message: 'is for auditors with two banks', hint: 'leave it out' }]
+  if (fault.action === 'remove' && fault.lastStatement && fault.member !== 'bank-2')
+    return [{ path: [...path, 'lastStatement'], message: 'is for a bank', hint: 'leave it out' }]
   if (fault.action === 'flood' && fault.what && !floodsBy[fault.by].some(what => what === fault.what))
     return [
       {

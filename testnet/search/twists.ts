@@ -169,6 +169,8 @@ export const banksLeftFrom = 5_500_000
 
 /** From this seed on, the bank that was left is removed. */
 const banksRemovedFrom = 5_750_000
+/** From this one on, it is removed and leaves a last statement, or else is left out of the recovery. Tills may hide their transfers. */
+const banksUnaskedFrom = 5_900_000
 
 /** An auditor moves to another bank, and then mostly loses its store, often with its key. The former bank is away or removed. */
 export function withBankLeft(seed: number, plain: Manifest): Manifest {
@@ -176,19 +178,31 @@ export function withBankLeft(seed: number, plain: Manifest): Manifest {
   const random = new Random(seed).fork(100)
   const { network, load, phases } = plain
   const others = plain.faults.filter(fault => !partyHitBy(fault) && fault.action !== 'oldWallet')
-  const isRemoved = seed >= banksRemovedFrom
+  const isUnasked = seed >= banksUnaskedFrom
+  const isRemoved = isUnasked ? random.chance(0.6) : seed >= banksRemovedFrom
+  const lastStatement = isUnasked ? random.pick(['early', 'late'] as const) : undefined
+  const without = isUnasked && !isRemoved ? 'bank' : undefined
   const at = phases.faults
   const move: Fault = { ...once, at: random.below(at >> 1), action: 'changeBank', party: 'auditor' }
   const leaving: Fault[] = isRemoved
     ? [
         // it has come back in time, or is taken by surprise
         { ...move, at: 0, lasts: random.chance(0.5) ? at - 100 : undefined },
-        { ...once, at, action: 'remove', member: 'bank-2' },
+        { ...once, at, action: 'remove', member: 'bank-2', lastStatement },
       ]
     : [move, { ...once, at, lasts: random.pick([500, 2_000, 4_000]), action: 'kill', nodes: ['bank'] }]
   const rekeying = (['revoke', 'admit'] as const).map((action): Fault => ({ ...once, at, action, member: 'auditor' }))
   const action = random.pick(['wipe', 'oldSnapshot'] as const)
-  const loss: Fault = { ...once, at: at + random.below(1_000), lasts: 300, action, nodes: ['auditor'], rejoin: true }
+  const loss: Fault = {
+    ...once,
+    at: at + random.below(1_000),
+    lasts: 300,
+    action,
+    nodes: ['auditor'],
+    rejoin: true,
+    without,
+  }
+  const hiding: Fault[] = isUnasked && random.chance(0.6) ? [{ ...once, at, action: 'hideTransfers' }] : []
   return withTimeToRecover({
     ...plain,
     network: { ...network, banks: 2 },
@@ -198,6 +212,7 @@ export function withBankLeft(seed: number, plain: Manifest): Manifest {
     faults: [
       ...onceEach(others, at).filter(fault => !(isRemoved && /till|client/.test(JSON.stringify(fault)))),
       ...leaving,
+      ...hiding,
       ...(random.chance(0.5) ? rekeying : []),
       ...(!isRemoved || random.chance(0.8) ? [loss] : []),
     ],

@@ -121,7 +121,7 @@ const faults: Readonly<Record<string, readonly object[]>> = {
     { clockDrift: { nodes: 'v3', rate: 0.1 } },
   ],
   'floods and old wallets': [{ flood: { by: 'auditor', perSecond: 100 } }, { oldWallet: {} }],
-  'interrupted wallets': [{ restartWallets: {} }],
+  'interrupted wallets and tills': [{ restartWallets: {} }, { hideTransfers: {} }],
   revocations: [{ revoke: { member: 'auditor' } }],
   'renewals and new keys': [{ renew: { member: 'auditor' } }, { admit: { member: 'bank' } }],
 }

@@ -2,6 +2,7 @@
 import { againMs, unlessBug } from '../../load/shopper.ts'
 import { openAccounts } from '../../network/accounts.ts'
 import { pause } from '../../shared/waiting.ts'
+import { banksLeftOut, lastStatementIn } from '../manifest.ts'
 import { damageCodes } from './damage.ts'
 import type { FaultContext } from './faults/fault.ts'
 
@@ -72,11 +73,27 @@ export async function finishStoreChecks(context: FaultContext): Promise<void> {
   }
 }
 
+/** Has auditors recover once more if they can now hear from a bank that they had to do without. */
+export async function recoverWithAllBanks(context: FaultContext): Promise<void> {
+  const { field, manifest, recorder } = context
+  for (const { name } of field.files.auditors) {
+    const wasWithout = lastStatementIn(manifest) === 'late' || banksLeftOut(manifest, name).length > 0
+    if (!wasWithout || !field.replaced.has(name) || !field.isRunning(name)) continue
+    await field.stop(name)
+    const refusal = await recover(context, name, [])
+    if (refusal) recorder.see({ type: 'unfinished', what: `${name} does not recover with all banks: ${refusal}` })
+  }
+}
+
 /** Has a bank or an auditor take up what others hold of its lost store. Returns why it refuses, if it does. */
-async function recover({ field, progress }: FaultContext, name: string): Promise<string | undefined> {
+async function recover(
+  { field, manifest, progress }: FaultContext,
+  name: string,
+  without = banksLeftOut(manifest, name),
+): Promise<string | undefined> {
   if (field.robbed.has(name)) return 'its key is stolen'
   progress(`${name} has an old store: it recovers`)
-  field.launchAs(name, { options: ['--recover'] })
+  field.launchAs(name, { options: ['--recover', ...without.flatMap(bank => ['--without', bank])] })
   const refusal = await field.start(name)
   field.launchAs(name, undefined)
   if (!refusal) field.unrecovered.delete(name)

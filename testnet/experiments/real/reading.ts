@@ -26,7 +26,7 @@ import { changesCertificate, isImpostorOf, isLossOf } from '../manifest.ts'
 import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
 import { drainChannels, readChannels } from './channel-load.ts'
 import type { RealRun } from './engine.ts'
-import { votingLimitMs } from './healing.ts'
+import { recoverWithAllBanks, votingLimitMs } from './healing.ts'
 import { checkRemovedBank, type RemovedBank, readRemovedBank, ruleOn, ruleOnPerhapsPaid } from './removed-banks.ts'
 import { readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
 
@@ -125,9 +125,14 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
     })
   }
   for (const step of isDeciding ? run.field.lastSteps : []) await step().catch(error => leave(unlessBug(error).message))
-  const removed = await readRemovedBank(run.field)
-  await ruleOnPerhapsPaid(marketOf(run), run.field, removed).catch(error => leave(unlessBug(error).message))
+  const removed = await readRemovedBank(run.field, run.manifest)
+  const rule = () =>
+    ruleOnPerhapsPaid(marketOf(run), run.field, removed).catch(error => leave(unlessBug(error).message))
+  await rule()
   let isFlushed = isDeciding && (await flushAll(marketOf(run)))
+  // tills may still be bringing sales back, whose transfers are frozen, too
+  for (let left = bookReadsMax; isDeciding && !isFlushed && left > 0 && (await rule()); left--)
+    isFlushed = await flushAll(marketOf(run))
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
   // a till may still bring back a lost sale, whose tokens stay unchecked while they are queued
   if (!(await flushingUntil(checked, limitMs, flush))) leave('a restored wallet has unchecked tokens')
@@ -198,6 +203,7 @@ async function agreedBooks(run: RealRun, removed: RemovedBank | undefined): Prom
     await pause(bookPauseMs, signal)
     await payDoubted(run, removed)
     await ruleOnPerhapsPaid(marketOf(run), run.field, removed)
+    if (attempt === bookReadsMax - 1) await recoverWithAllBanks(run)
   }
 }
 

@@ -1,25 +1,37 @@
-// What a removed bank has paid. Nobody can ask it any more, so its store stands in for the statement that operators keep.
+// What a removed bank has paid. Its store tells the checks, and also operators who get no last statement.
 import { type AuditPage, type SettledRow, wholeAudit } from '../../../cli/auditor/audit.ts'
 import type { FrozenTransfer } from '../../../cli/auditor/frozen-transfers.ts'
+import type { WoundUp } from '../../../cli/auditor/winding-up.ts'
 import { AccountStore } from '../../../cli/bank/account-store.ts'
 import { openBankHome } from '../../../cli/bank/home.ts'
+import { writeLastStatement } from '../../../cli/bank/last-statement.ts'
 import { openLevelDatabase } from '../../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import { type Market, type Operator, statementAt } from '../../load/market.ts'
 import type { MoneySeen } from '../history.ts'
+import { lastStatementIn, type Manifest } from '../manifest.ts'
 import type { Field } from './field.ts'
 
 export interface RemovedBank {
   readonly name: string
   /** The payments for which it has paid a vendor. */
   readonly paid: ReadonlySet<string>
+  readonly hasLastStatement: boolean
+}
+
+/** Stops a bank that was removed, and gives each auditor its last statement. */
+export async function handOverLastStatements(field: Field, bank: string): Promise<void> {
+  await field.stop(bank)
+  for (const { name, folder } of field.files.auditors)
+    await field.exclusive(bank, () => writeLastStatement(field.actor(bank).folder, name, folder))
 }
 
 /** Stops the bank that was removed, if there is one, and reads its store. */
-export async function readRemovedBank(field: Field): Promise<RemovedBank | undefined> {
+export async function readRemovedBank(field: Field, manifest: Manifest): Promise<RemovedBank | undefined> {
   const removed = field.files.banks.find(({ name }) => field.removed.has(name))
   if (!removed) return undefined
-  await field.stop(removed.name)
+  const when = lastStatementIn(manifest)
+  await (when === 'late' ? handOverLastStatements(field, removed.name) : field.stop(removed.name))
   const { name, store, network } = openBankHome(removed.folder)
   const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network), createIfMissing: false })
   try {
@@ -28,36 +40,50 @@ export async function readRemovedBank(field: Field): Promise<RemovedBank | undef
     for (const payer of field.files.names.auditors.flatMap(auditor => accounts.accountNamed('auditor', auditor) ?? []))
       for (const { signed } of await accounts.transfersOf(payer, undefined, Number.POSITIVE_INFINITY))
         if (signed.statement.amount > 0n) paid.add(signed.statement.payload)
-    return { name, paid }
+    return { name, paid, hasLastStatement: when !== undefined }
   } finally {
     await database.close()
   }
 }
 
-/** Has an operator pay a frozen transfer, or confirm it if the removed bank has paid it. */
+/** Has an operator pay a frozen transfer, or confirm it if the removed bank has paid it and no statement says so. */
 export function ruleOn(auditor: Operator, payment: string, removed: RemovedBank | undefined): Promise<unknown> {
-  const ruling = removed?.paid.has(payment) ? 'confirm' : 'pay'
+  const ruling = removed?.paid.has(payment) && !removed.hasLastStatement ? 'confirm' : 'pay'
   return auditor('POST', `/frozen/${payment}/${ruling}`, removed ? { anyway: true } : {})
 }
 
-/** Has operators rule on the transfers that another bank may have paid. Only a removal or a lost store is a reason for any. */
+/**
+ * Has operators rule on the transfers that another bank may have paid, and returns whether there were any. Only a removal
+ * or a lost store is a reason for them.
+ */
 export async function ruleOnPerhapsPaid(
   { files, auditors }: Market,
   field: Field,
   removed: RemovedBank | undefined,
-): Promise<void> {
+): Promise<boolean> {
+  let count = 0
   for (const [name, auditor] of auditors) {
     if (files.banks.length === 1 || !(removed || field.replaced.has(name))) continue
-    for (const { payment, isBooked, perhapsPaidAt } of await auditor<FrozenTransfer[]>('GET', '/frozen'))
-      if (isBooked && perhapsPaidAt) await ruleOn(auditor, payment, removed)
+    if (removed?.hasLastStatement) {
+      const { confirmed, released, left } = await auditor<WoundUp>('POST', '/wind-up', {
+        bank: removed.name,
+        pay: true,
+      })
+      count += confirmed.count + released.count
+      if (left.count === 0) continue
+    }
+    const frozen = (await auditor<FrozenTransfer[]>('GET', '/frozen')).filter(row => row.isBooked && row.perhapsPaidAt)
+    for (const { payment } of frozen) await ruleOn(auditor, payment, removed)
+    count += frozen.length
   }
+  return count > 0
 }
 
-/** Compares the removed bank's transfers with those of the other bank and with the auditors' books. Reconciling leaves them out. */
+/** Compares the removed bank's transfers with those of the other bank and with the auditors' books. */
 export async function checkRemovedBank(
   { bank, auditors }: Market,
   field: Field,
-  { name, paid }: RemovedBank,
+  { name, paid, hasLastStatement }: RemovedBank,
 ): Promise<MoneySeen['books']> {
   const { accounts } = await bank<{ accounts: Record<'key' | 'role', string>[] }>('GET', '/accounts')
   const asked = accounts.filter(({ role }) => role === 'auditor').map(({ key }) => statementAt(bank, key))
@@ -65,8 +91,8 @@ export async function checkRemovedBank(
     .flatMap(({ rows }) => rows)
     .filter(({ kind, amount, reference }) => kind === 'transfer' && amount !== '0' && paid.has(reference))
     .map(({ reference }) => reference)
-  // whoever has lost a store takes the transfers that tills show for paid (docs/decisions/lost-stores.md)
-  const whole = [...auditors].filter(([auditor]) => !field.replaced.has(auditor))
+  // without a last statement, whoever has lost a store takes the transfers that tills show for paid (docs/decisions/lost-stores.md)
+  const whole = [...auditors].filter(([auditor]) => hasLastStatement || !field.replaced.has(auditor))
   const unpaid = (await Promise.all(whole.map(([, auditor]) => settlementsOf(auditor))))
     .flat()
     .filter(row => row.bank === name && row.state === 'paid' && row.transfer !== '0' && !paid.has(row.payload))

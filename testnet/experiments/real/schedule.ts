@@ -25,6 +25,7 @@ const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'admit',
   'remove',
   'join',
+  'hideTransfers',
   'restartWallets',
 ])
 

@@ -256,4 +256,19 @@ export const formerBugs: readonly PlantedBug[] = [
     'a transfer that was open when its bank was removed is never paid',
     change('cli/auditor/outbox.ts', "vendorName !== ''", "vendorName !== '' && !BUG"),
   ),
+  bug(
+    'hidden-transfer-paid-again',
+    'a vendor hides a transfer from an auditor that has lost its store, and is paid again',
+    change('cli/auditor/settling.ts', 'others.length > 0', 'others.length > 0 && !BUG'),
+  ),
+  bug(
+    'presumed-paid-for-good',
+    'after a lost store, what a removed bank has never paid stays booked as paid',
+    change('cli/auditor/outbox.ts', '{ from: endedAt }', '{ from: BUG ? Date.now() : endedAt }'),
+  ),
+  bug(
+    'rounded-share-forgotten',
+    'the books never get the smallest transfers of a bank that a recovery has left out',
+    change('cli/auditor/unasked-banks.ts', 'upTo > 0', 'upTo > 0 && !BUG'),
+  ),
 ]

@@ -57,6 +57,9 @@ export function statSync(given: Place, options?: { throwIfNoEntry?: boolean }) {
   return statsOf(at.files.get(at.place, 'stat'))
 }
 
+/** The simulated machine has only one user, who may do anything. */
+export const accessSync = (given: Place): void => void statSync(given)
+
 export function readFileSync(given: Place | number, options?: unknown): Buffer | string {
   const at = typeof given === 'number' ? undefined : simulated(given)
   if (!at) return real.readFileSync(given, options as BufferEncoding)

@@ -12,6 +12,7 @@ import { WalletShopper } from '../../../load/wallet-shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
 import { type Actor, editConfig } from '../../../network/folders.ts'
 import { acceptAuditor } from '../../../network/vendors.ts'
+import { handOverLastStatements } from '../removed-banks.ts'
 import { type Begin, type FaultContext, nothingToEnd } from './fault.ts'
 import { type Asking, certificateIn, decide, insist, isMember, month, replaceKey } from './operators.ts'
 
@@ -48,11 +49,12 @@ async function leaveBank({ field, purchases }: FaultContext, removed: string): P
   ])
 }
 
-export const remove: Begin<'remove'> = async (context, { member }) => {
+export const remove: Begin<'remove'> = async (context, { member, lastStatement }) => {
   decide(context, member, 'removal', async asking => {
     const { height } = await authority.end(asking, member)
     context.field.revoked.add(member)
     context.field.removed.add(member)
+    if (lastStatement === 'early') await handOverLastStatements(context.field, member)
     if (context.market.banks.has(member)) await leaveBank(context, member)
     return `${member} is no member after height ${height}`
   })

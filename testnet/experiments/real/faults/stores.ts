@@ -2,8 +2,13 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { openVendorHome } from '../../../../cli/vendor/home.ts'
+import { VendorStore } from '../../../../cli/vendor/store.ts'
 import type { ShownBlock } from '../../../../node/monitoring/http.ts'
+import { openLevelDatabase } from '../../../../node/storage/level-database.ts'
+import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
+import { unlessBug } from '../../../load/shopper.ts'
 import { forAll } from '../../../shared/waiting.ts'
 import type { Seen } from '../../history.ts'
 import { disksMissing } from '../disks.ts'
@@ -11,7 +16,7 @@ import type { Field } from '../field.ts'
 import { bringBack } from '../healing.ts'
 import { type Damage, flipBit as flipOneBit, tearTail, typesIn } from '../store-files.ts'
 import { readStore } from '../stores.ts'
-import { type Begin, type Begun, type FaultContext, named, Skipped, type Snapshot } from './fault.ts'
+import { type Begin, type Begun, type FaultContext, named, nothingToEnd, Skipped, type Snapshot } from './fault.ts'
 
 type Found = Extract<Seen, { type: 'damage' }>['found']
 
@@ -207,4 +212,24 @@ export const oldSnapshot: Begin<'oldSnapshot'> = async (context, { nodes, rejoin
   })
   const end = (): Promise<void> => forAll(rejoin ? nodes : [], name => bringBack(context, name))
   return { nodes, text: `${named(nodes)} have the stores of an earlier time`, end }
+}
+
+async function dropTransfers(folder: string): Promise<void> {
+  const { store, network } = openVendorHome(folder)
+  const sales = new VendorStore(await openLevelDatabase(store, { genesisHash: bytesOfHex(network) }), network)
+  try {
+    for await (const sale of sales.sales()) await sales.putStatus({ ...sale, transfer: undefined })
+  } finally {
+    await sales.close()
+  }
+}
+
+export const hideTransfers: Begin<'hideTransfers'> = async ({ field }) => {
+  const nodes: string[] = []
+  // another fault may have broken a till's disk
+  await forAll(field.files.vendors, ({ name, folder }) =>
+    field.restart(name, () => dropTransfers(folder).then(() => nodes.push(name), unlessBug)),
+  )
+  if (nodes.length === 0) throw new Skipped("no till's store can be written")
+  return { nodes, text: `transfers hidden by ${named(nodes)}`, end: nothingToEnd }
 }
