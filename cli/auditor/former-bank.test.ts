@@ -508,6 +508,8 @@ describe('with the last statement of the removed bank', () => {
     await endWithOpenSale()
     await recover('same')
     await expect(windUp()).rejects.toMatchObject({ code: 'not_found' })
+    // as if it had vanished after it was checked
+    await expect(auditor.frozen.ruleByStatement('bank', true)).rejects.toMatchObject({ code: 'not_found' })
     const file = await handOver()
     await world.restartBank(() =>
       expect(writeLastStatement(world.bank.home.dir, 'auditr', auditor.home.dir)).rejects.toMatchObject({

@@ -151,18 +151,17 @@ export class FrozenTransfers {
    */
   async ruleByStatement(bank: string, pay: boolean): Promise<Fates> {
     const rows = (await this.#rows()).filter(row => this.#claimOf(row).perhapsPaidAt?.includes(bank))
-    const stated = await lastPaid(
-      this.#context.home,
-      rows.map(({ payload }) => payload),
-    )
+    const payments = rows.map(({ payload }) => payload)
+    const stated = await lastPaid(this.#context.home, payments)
+    const shown = stated.get(bank)
+    if (!shown) throw new MupibError('not_found', `the last statement of ${bank} is gone`)
     const fateOf = async (row: Row): Promise<Fate> => {
-      const paid = stated.get(bank)?.get(row.payload)
+      const paid = shown.get(row.payload)
       if (!paid && (!isBooked(row) || this.#outbox.mayBeThiefs(row))) return 'left'
       if (!paid && !pay) return 'unpaid'
       try {
-        return (await this.#rule(row, { ruling: 'pay', anyway: false, stated, believed: bank })) === 'released'
-          ? 'released'
-          : 'confirmed'
+        const ruled = await this.#rule(row, { ruling: 'pay', anyway: false, stated, believed: bank })
+        return ruled === 'released' ? ruled : 'confirmed'
       } catch (error) {
         if (!(error instanceof MupibError)) throw error
         if (['conflict', 'too_early', 'not_found'].includes(error.code)) return 'left'
