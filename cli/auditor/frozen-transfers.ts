@@ -218,7 +218,8 @@ export class FrozenTransfers {
   }
 
   async #ruleOnDoubted(doubted: DoubtedApproval, given: Given): Promise<Ruled> {
-    const [{ payload: payment }, { ruling }] = [doubted, given]
+    const { payload: payment } = doubted
+    const { ruling } = given
     const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#claimOf(doubted), given)
     const blocks = ruling === 'cancel' ? undefined : await this.#blocksOf(payment)
     // another ruling may have come first

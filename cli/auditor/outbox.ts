@@ -226,16 +226,6 @@ export class Outbox implements Sender {
     await this.#context.write([{ operations }])
   }
 
-  /** Returns the payments whose transfers a removed bank had confirmed, although its last statement has not `listed` them. */
-  async deniedBy(bank: string, endedAt: number, listed: Pick<ReadonlySet<Digest>, 'has'>): Promise<Digest[]> {
-    const { money } = this.#context
-    const isDenied = (order: Confirmed['order']): order is Digest => typeof order === 'string' && !listed.has(order)
-    const which = { limit: Number.POSITIVE_INFINITY, skips: (order: Confirmed['order']) => !isDenied(order) }
-    const confirmed = await money.confirmedIn(bank, { from: 0, before: endedAt }, which, this.#closing.signal)
-    const repeated = [...this.#transfers.of(bank).open].filter(([number]) => money.wasConfirmed(number))
-    return [...confirmed.map(({ order }) => order), ...repeated.map(([, { payload }]) => payload)].filter(isDenied)
-  }
-
   status(): Record<string, unknown> {
     const { open, ...failure } = this.#transfers.status()
     const frozen = this.frozen().length

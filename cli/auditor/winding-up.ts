@@ -6,6 +6,7 @@ import type { Digest } from '../../proto/hash.ts'
 import type { Context } from './context.ts'
 import type { Fate, FrozenTransfers } from './frozen-transfers.ts'
 import { lastRows, lastTransfers } from './last-statement.ts'
+import type { Confirmed } from './money-store.ts'
 import { redeemedIn } from './others-books.ts'
 import type { IsShown, Outbox } from './outbox.ts'
 import { standsFor } from './paid-transfers.ts'
@@ -32,8 +33,8 @@ export class WindingUp {
   }
 
   /**
-   * Returns what has become of the frozen transfers (`FrozenTransfers.ruleByStatement`), those that are `denied`
-   * (`Outbox.deniedBy`), and the redemptions that are `lost`. It can be repeated, also after a failure. Throws `conflict` if the
+   * Returns what has become of the frozen transfers (`FrozenTransfers.ruleByStatement`), those that are `denied`,
+   * and the redemptions that are `lost`. It can be repeated, also after a failure. Throws `conflict` if the
    * bank was not removed, or for `pay` if any are denied; and what `lastTransfers` and a ruling throw.
    */
   run(bank: string, pay: boolean): Promise<WoundUp> {
@@ -42,7 +43,7 @@ export class WindingUp {
       if (endedAt === undefined) throw new MupibError('conflict', `${bank} has not been removed`)
       this.#frozen.checkOwnBank()
       const { payments, isShown } = await this.#read(bank)
-      const denied = await this.#outbox.deniedBy(bank, endedAt, payments)
+      const denied = await this.#deniedBy(bank, endedAt, payments)
       if (pay && denied.length > 0)
         throw new MupibError('conflict', `the statement lacks ${denied.length} transfers that ${bank} had confirmed`, {
           hint: 'get one from its newest store, or rule on one transfer at a time: docs/operators.md, "A bank joins or leaves"',
@@ -59,6 +60,18 @@ export class WindingUp {
         lost: tally(lost),
       }
     })
+  }
+
+  /** Returns the payments whose transfers the bank had confirmed, although its statement has not `listed` them. */
+  async #deniedBy(bank: string, endedAt: number, listed: ReadonlyMap<Digest, boolean>): Promise<Digest[]> {
+    const { money } = this.#context
+    const isDenied = (order: Confirmed['order']): order is Digest => typeof order === 'string' && !listed.has(order)
+    const which = { limit: Number.POSITIVE_INFINITY, skips: (order: Confirmed['order']) => !isDenied(order) }
+    const orders = (await money.confirmedIn(bank, { from: 0, before: endedAt }, which)).map(({ order }) => order)
+    for (const [number, payment] of await money.openTransfers())
+      if (money.wasConfirmed(number) && money.settlement(payment)!.transfer!.statement.bank === bank)
+        orders.push(payment)
+    return orders.filter(isDenied)
   }
 
   /** Checks a whole statement, so that a bad one changes nothing. Returns its payments, each with whether the vendor got the money. */
