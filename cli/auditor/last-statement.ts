@@ -56,7 +56,8 @@ export async function* lastTransfers(
     if (row.raw('kind') === 'transfer' && (!only || only.has(row.text('reference')))) yield orderIn(row, home, bank)
 }
 
-function orderIn(row: FieldReader, home: AuditorHome, bank: string): Paid {
+/** Returns the signed order in the row of a transfer. Throws `malformed`. */
+export function orderIn(row: FieldReader, home: AuditorHome, bank: string): Paid {
   try {
     const paid = readPaid(home, bank, statementJsonOf(row.text('order')))
     const { payload, payee, amount } = paid.statement

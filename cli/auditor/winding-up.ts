@@ -5,7 +5,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import type { Context } from './context.ts'
 import type { Fate, FrozenTransfers } from './frozen-transfers.ts'
-import { lastRows, lastTransfers } from './last-statement.ts'
+import { lastRows, orderIn } from './last-statement.ts'
 import type { Confirmed } from './money-store.ts'
 import { redeemedIn } from './others-books.ts'
 import type { IsShown, Outbox } from './outbox.ts'
@@ -35,7 +35,7 @@ export class WindingUp {
   /**
    * Returns what has become of the frozen transfers (`FrozenTransfers.ruleByStatement`), those that are `denied`,
    * and the redemptions that are `lost`. It can be repeated, also after a failure. Throws `conflict` if the
-   * bank was not removed, or for `pay` if any are denied; and what `lastTransfers` and a ruling throw.
+   * bank was not removed, or for `pay` if any are denied; and what `lastRows` and a ruling throw.
    */
   run(bank: string, pay: boolean): Promise<WoundUp> {
     return this.#turn.run(async () => {
@@ -78,14 +78,17 @@ export class WindingUp {
   async #read(bank: string): Promise<{ payments: ReadonlyMap<Digest, boolean>; isShown: IsShown }> {
     const { home, store, money } = this.#context
     const payments = new Map<Digest, boolean>()
-    for await (const paid of lastTransfers(home, bank)) {
-      const own = money.settlement(paid.statement.payload)
-      if (own?.transfer) payments.set(own.payload, standsFor(paid, own, own.transfer.statement))
-    }
     const redeemed = new Map<Digest, bigint>()
     for await (const row of lastRows(home, bank)) {
-      const paid = redeemedIn(row)
-      if (paid) redeemed.set(paid.record, (redeemed.get(paid.record) ?? 0n) + BigInt(paid.amount))
+      const redemption = redeemedIn(row)
+      if (redemption) {
+        const { record, amount } = redemption
+        redeemed.set(record, (redeemed.get(record) ?? 0n) + BigInt(amount))
+      } else if (row.raw('kind') === 'transfer') {
+        const paid = orderIn(row, home, bank)
+        const own = money.settlement(paid.statement.payload)
+        if (own?.transfer) payments.set(own.payload, standsFor(paid, own, own.transfer.statement))
+      }
     }
     // nobody could rule on a transfer before its vendor has brought the sale back
     const isShown: IsShown = order =>
