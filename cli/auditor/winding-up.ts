@@ -7,7 +7,6 @@ import type { Context } from './context.ts'
 import type { Fate, FrozenTransfers } from './frozen-transfers.ts'
 import { lastRows, orderIn } from './last-statement.ts'
 import type { Confirmed } from './money-store.ts'
-import { redeemedIn } from './others-books.ts'
 import type { IsShown, Outbox } from './outbox.ts'
 import { standsFor } from './paid-transfers.ts'
 
@@ -76,6 +75,8 @@ export class WindingUp {
 
   /** Checks a whole statement, so that a bad one changes nothing. Returns its payments, each with whether the vendor got the money. */
   async #read(bank: string): Promise<{ payments: ReadonlyMap<Digest, boolean>; isShown: IsShown }> {
+    // no auditor needs the code for reconciling at its start
+    const { redeemedIn } = await import('./others-books.ts')
     const { home, store, money } = this.#context
     const payments = new Map<Digest, boolean>()
     const redeemed = new Map<Digest, bigint>()
