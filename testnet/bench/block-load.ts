@@ -36,8 +36,8 @@ export interface BlockLoadOptions {
   readonly inFlight: number
   /** Blocks for each second that is waited. On a faster network, each wait ends sooner and leaves blocks for the next. */
   readonly preparedPerSecond?: number
-  /** Shortest time from one block to the one that replaces it, in milliseconds. */
-  readonly everyMs?: number
+  /** Returns how long to wait before a decided block is replaced, given how long it took. In milliseconds. */
+  readonly restMs?: (latencyMs: number) => number
   /** Called with every answer. */
   readonly onDecided?: (answer: VerifiedAnswer) => void
 }
@@ -53,7 +53,7 @@ export class BlockLoad {
 
   /** Takes blocks from the iterator as needed, so the next load can continue with the rest. */
   constructor(client: LedgerClient, blocks: Iterator<Uint8Array>, options: BlockLoadOptions) {
-    const { inFlight, everyMs = 0, onDecided, preparedPerSecond = Number.POSITIVE_INFINITY } = options
+    const { inFlight, restMs, onDecided, preparedPerSecond = Number.POSITIVE_INFINITY } = options
     this.#preparedPerSecond = preparedPerSecond
     const lane = async (): Promise<void> => {
       while (!this.#isStopped) {
@@ -68,7 +68,8 @@ export class BlockLoad {
         this.#latenciesMs.push(latencyMs)
         onDecided?.(answer)
         this.#onProgress()
-        if (latencyMs < everyMs) await pause(everyMs - latencyMs)
+        const rest = restMs?.(latencyMs) ?? 0
+        if (rest > 0) await pause(rest)
       }
     }
     this.ended = Promise.all(Array.from({ length: inFlight }, lane))

@@ -78,7 +78,7 @@ export function benchSyncLive(
     }
     const load = new BlockLoad(bench.auditor, blocks.values(), {
       inFlight: 1,
-      everyMs: 1_000 / preparedPerSecond,
+      restMs: latencyMs => 1_000 / preparedPerSecond - latencyMs,
       onDecided,
     })
     await load.pass(seconds, signal)

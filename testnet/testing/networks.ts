@@ -45,7 +45,7 @@ export class TestNetwork {
   /** A network of four that has, for all loads of a test file together, enough blocks prepared. */
   static async openForLoads(
     options: Pick<UpOptions, 'relay' | 'byzantine'> = {},
-    blocksPerUser = 900,
+    blocksPerUser = 600,
   ): Promise<TestNetwork> {
     const network = await TestNetwork.open(4, options)
     try {
@@ -190,13 +190,19 @@ export class TestNetwork {
   }
 }
 
-/** Least time from one block of a lane to its next, in milliseconds. */
-const laneMs = 200
+/** How often a load submits while no test waits for its verdicts, in milliseconds. */
+const beatMs = 250
 
-/** Submits prepared blocks all the time, so many in flight, and keeps every acknowledged answer. */
+/**
+ * Submits prepared blocks all the time, so many in flight, and keeps every acknowledged answer. It hurries while a test
+ * waits for verdicts. Otherwise all lanes submit on one beat, because validators work mostly per round, not per record.
+ */
 export class Load {
   readonly acknowledged: VerifiedAnswer[] = []
   readonly #load: BlockLoad
+  readonly #inFlight: number
+  /** A count of acknowledged blocks. */
+  #hurryUntil = 0
   #waiting: { count: number; resolve: () => void }[] = []
 
   constructor({ auditor }: BenchNetwork, blocks: Iterator<Uint8Array>, inFlight: number) {
@@ -208,13 +214,16 @@ export class Load {
         return false
       })
     }
-    // paced, so that slow restarts on a busy machine do not use up what was prepared
-    this.#load = new BlockLoad(auditor, blocks, { inFlight, everyMs: laneMs, onDecided })
+    const restMs = (): number => (this.acknowledged.length < this.#hurryUntil ? 0 : beatMs - (Date.now() % beatMs))
+    this.#inFlight = inFlight
+    this.#load = new BlockLoad(auditor, blocks, { inFlight, restMs, onDecided })
   }
 
   /** Resolves when so many more blocks than now are acknowledged. */
   async more(count: number, what: string): Promise<void> {
     const target = this.acknowledged.length + count
+    // a little longer, so that a kill that follows meets blocks in flight
+    this.#hurryUntil = target + 2 * this.#inFlight
     const reached = new Promise<void>(resolve => this.#waiting.push({ count: target, resolve }))
     const ended = this.#load.ended.then(() => assert(this.acknowledged.length >= target, 'enough blocks were prepared'))
     await within(what, Promise.race([reached, ended]))
