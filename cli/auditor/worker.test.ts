@@ -91,7 +91,8 @@ it('sends together what arrives one by one, and the first at once', async () => 
 })
 
 it('opens with however many items were left undone', () => {
-  const open = new Map(Array.from({ length: 1_000_000 }, (_, at) => [at + 1, 'stuck']))
+  // more than a call takes as arguments
+  const open = new Map(Array.from({ length: 200_000 }, (_, at) => [at + 1, 'stuck']))
   const workers = new Workers({ open, ...quiet(), bankOf: bank => bank, send: async () => {} })
   expect(workers.newest).toBe(open.size)
 })

@@ -68,20 +68,22 @@ test('one flipped byte in any file of a store is found, or harmless', { timeout:
     for (const kind of [/CURRENT/, /MANIFEST/, /\.log$/, /\.ldb$/, /^LOG/])
       expect(files.some(name => kind.test(name))).toBe(true)
 
-    const copy = join(folder, 'copy')
-    const renew = async (): Promise<void> => {
+    const renew = async (copy: string): Promise<string> => {
       await rm(copy, { recursive: true, force: true })
       await cp(sound, copy, { recursive: true })
+      return copy
     }
-    await renew()
-    const expected = await readAll(copy, root, Number.POSITIVE_INFINITY)
+    const expected = await readAll(await renew(join(folder, 'copy')), root, Number.POSITIVE_INFINITY)
     expect(expected).toHaveLength(18)
-    await renew()
 
-    for (const name of files) {
+    // Opening is mostly waiting for other threads, so several copies are damaged at once.
+    const lanes = [0, 1, 2, 3]
+    const flipIn = async (name: string, lane: number): Promise<void> => {
+      const copy = await renew(join(folder, `copy-${lane}`))
       const bytes = await readFile(join(sound, name))
       const isLogText = name.startsWith('LOG')
-      for (let at = 0; at < bytes.length; at += isLogText ? 29 : 1) {
+      const step = isLogText ? 29 : 1
+      for (let at = lane * step; at < bytes.length; at += lanes.length * step) {
         const flipped = Buffer.from(bytes)
         flipped[at]! ^= 1 << (at % 8)
         await writeFile(join(copy, name), flipped)
@@ -91,9 +93,10 @@ test('one flipped byte in any file of a store is found, or harmless', { timeout:
         else expect(result, where).toBe('store_corrupt')
         // only a refusal leaves the files as they were
         if (result === 'store_corrupt') await writeFile(join(copy, name), bytes)
-        else await renew()
+        else await renew(copy)
       }
     }
+    for (const name of files) await Promise.all(lanes.map(lane => flipIn(name, lane)))
   }),
 )
 

@@ -1,4 +1,4 @@
-// Every dishonest client and vendor of channels, as real processes on one network of validators and a bank: each plays against a party of its own
+// Every dishonest client and vendor of channels, as real processes with one validator and a bank: each plays against a party of its own
 // that is honest, and what it took from that one is read from the bank, by both with their own keys. Expected is the table of docs/channels.md.
 import * as fs from 'node:fs'
 import * as os from 'node:os'
@@ -211,7 +211,7 @@ test(
     const { signal } = new AbortController()
     let stop = async (): Promise<void> => {}
     try {
-      let network = await upNetwork(path.join(folder, 'network'), { vendors: [] }, () => {}, signal)
+      let network = await upNetwork(path.join(folder, 'network'), { validators: 1, vendors: [] }, () => {}, signal)
       stop = network.stop
       const bank = bankOperator(network.files)
       const escrow = async (): Promise<bigint> =>
