@@ -127,7 +127,7 @@ export class WalletChannels {
   /** Stores terms that fit the vendor's offer, and signs nothing. Throws `refused`, and what asking the vendor throws. */
   async draft(options: OpeningOptions): Promise<Digest> {
     const { home } = this
-    const vendor = await this.#parties.offer(options.vendor)
+    const vendor = await this.#parties.offer(options.vendor, { role: 'bank', name: home.own.bank })
     const { name, url, publicKey } = vendor
     const offered = checkOffer(vendor.channels, name, options)
     if (vendor.bank !== home.own.bank)

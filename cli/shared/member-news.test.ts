@@ -1,10 +1,14 @@
 // Tills and wallets learn about members and revocations from banks and auditors, one of which may hide them.
+
+import { writeFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { seedOfName } from '../../node/testing/client.ts'
 import { World } from '../../node/testing/ledger-state.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { certificateToPem } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
@@ -16,6 +20,7 @@ import { backUp, restoreWallet } from '../wallet/operations.ts'
 import { identityOf } from './actor-home.ts'
 import { readAuthorization } from './authorization.ts'
 import * as exchanges from './exchange.ts'
+import { writeKeyFile } from './files.ts'
 import { CertificateChecks } from './identity.ts'
 import { MemberNews } from './member-news.ts'
 import { createServer } from './server.ts'
@@ -193,6 +198,31 @@ describe('news of members', () => {
     await wallet.withdraw(1)
     expect(await wallet.returnTokens()).toMatchObject([{ entry: { refunded: 1 } }])
   })
+
+  it.for(['bank', 'auditor'] as const)(
+    'is asked for again at once by a wallet whose %s has no valid key',
+    async role => {
+      const auditor = await world.auditor(20)
+      const { till } = await world.till('kiosk')
+      const wallet = await world.wallet('alice', 10)
+      await wallet.withdraw(2)
+      await wallet.pay(newspaper)
+      const { dir, fingerprint } = (role === 'bank' ? world.bank : auditor).home
+      revoke(world.net, fingerprint)
+      await until(() => till.home.members.isDead(fingerprint))
+      await wallet.recover(true)
+      const act = () => (role === 'bank' ? wallet.withdraw(1) : wallet.pay(newspaper))
+      await expect(act()).rejects.toThrow('has no valid certificate')
+      const { certificate } = await identify(world.net, role, role, keyOf('next'))
+      const replaceKey = (): void => {
+        admit(world.net, certificate, role === 'bank' ? 1n : 0n)
+        writeKeyFile(path.join(dir, 'key.json'), seedOfName('next'))
+        writeFileSync(path.join(dir, 'certificate.pem'), certificateToPem(certificate))
+      }
+      await (role === 'bank' ? world.restartBank(replaceKey) : world.restartAuditor(replaceKey))
+      await act()
+    },
+  )
 
   it('reaches a wallet that needs it over a link on which it takes three seconds', async () => {
     const { certificate } = await identify(world.net, 'auditor', 'late')

@@ -189,9 +189,13 @@ export class MemberNews {
   /**
    * Asks everybody, unless that happened seconds ago. Never throws: it waits briefly for answers, and what is known
    * stays in force.
+   * @param needed a member that the caller cannot do without. If it has no valid certificate, it may just have got one.
    */
-  refresh(): Promise<void> {
-    return performance.now() - this.#refreshedAt < freshMs ? Promise.resolve() : this.#refreshNow()
+  refresh(needed?: PartyName): Promise<void> {
+    const { members } = this.#options.home
+    const member = needed && members.find(needed.role, needed.name)
+    const isLacking = member?.hasEnded === false && members.validOf(member, Date.now()).length === 0
+    return !isLacking && performance.now() - this.#refreshedAt < freshMs ? Promise.resolve() : this.#refreshNow()
   }
 
   /** Asks everybody who was not removed, with patience. Throws why one has not answered: the others may hide their own revocation. */

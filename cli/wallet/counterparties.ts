@@ -13,6 +13,7 @@ import { type CallLimits, type Peer, readPage, replyBytes, signedCall } from '..
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
 import type { MemberNews } from '../shared/member-news.ts'
 import { serviceNamed } from '../shared/services.ts'
+import type { PartyName } from '../shared/signed-http.ts'
 import type { PaidVendor } from './entries.ts'
 import type { WalletHome } from './wallet.ts'
 
@@ -141,15 +142,16 @@ export class Counterparties {
   /**
    * Returns a vendor's offer, by its name in services.json, its address, or `name@address`, asking at most every few seconds. Throws
    * `usage`, `unreachable`, `malformed`, `bad_certificate`, `wrong_role`, `bad_signature`.
+   * @param needed see `MemberNews.refresh`
    */
-  async offer(vendor: string): Promise<KnownVendor> {
+  async offer(vendor: string, needed?: PartyName): Promise<KnownVendor> {
     const [, named, address] = /^(?:([^@/]+)@)?(https?:\/\/.*)$/.exec(vendor) ?? [vendor, vendor]
     if (address !== undefined && !URL.canParse(address))
       throw new MupibError('usage', `${address} is no address`, { hint: 'such as http://127.0.0.1:4300' })
     const url = address ?? serviceNamed(this.#home.servicesFile, vendor, 'vendor').base
     const known = this.#offers.get(url)
     const isFresh = known && performance.now() - known.heardAt <= offerMs
-    const [heard] = await Promise.all([isFresh ? known : this.#askOffer(url, named), this.#news.refresh()])
+    const [heard] = await Promise.all([isFresh ? known : this.#askOffer(url, named), this.#news.refresh(needed)])
     // after the news, which may revoke it
     try {
       this.#checks.check(heard.certificate, ['vendor'], Date.now())

@@ -93,7 +93,7 @@ export class Orders {
     }
     let isUnsent = isNew
     try {
-      await this.#news.refresh()
+      await this.#news.refresh({ role: 'bank', name: bank })
       home.members.current('bank', bank, Date.now())
       isUnsent = false
       const reply = await this.#parties.bank<Record<string, unknown>>(bank, 'POST', '/withdrawals', { order, count })

@@ -143,7 +143,8 @@ export class Wallet {
    */
   async pay(purchase: Purchase): Promise<Outcome<PaymentEntry>> {
     checkUnexpired(this.home)
-    const [vendor] = await Promise.all([this.#context.parties.offer(purchase.vendor), this.#checkStore()])
+    const auditor = { role: 'auditor', name: this.home.own.auditor } as const
+    const [vendor] = await Promise.all([this.#context.parties.offer(purchase.vendor, auditor), this.#checkStore()])
     const entry = await this.#payments.begin(purchase, vendor)
     const outcome = await this.#once(entry, () => this.#payments.askVendor(entry, true))
     // the vendor may have changed its prices
