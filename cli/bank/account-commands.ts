@@ -6,10 +6,19 @@ import { type Column, pairs, short, table } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 import { naming } from './errors.ts'
 import type { AccountJson, BooksJson, StatementOfJson, StatementRowJson } from './json.ts'
-import { withBank } from './lazy.ts'
+import { withBank, withBooks } from './lazy.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const argumentsModule = () => import('./arguments.ts')
+
+const offline = [
+  '--offline',
+  'if no bank runs, do without the validators, as after its removal; an old copy of the store goes unnoticed',
+] as const
+
+interface Offline {
+  readonly offline?: boolean
+}
 
 const accountColumns: readonly Column<AccountJson>[] = [
   { head: 'name', cell: row => row.name },
@@ -53,9 +62,10 @@ function addOpen(bank: Command): void {
   bank
     .command('accounts')
     .description('all accounts with their balances')
-    .examples('mupib bank accounts')
-    .does(async output => {
-      await withBank(output, async operations => {
+    .option(...offline)
+    .examples('mupib bank accounts', 'mupib bank accounts --offline')
+    .does(async (output, options: Offline) => {
+      await withBooks(output, options, async operations => {
         output.result((await operations.accounts()).accounts, rows => table(rows, accountColumns, 'no accounts'))
       })
     })
@@ -66,15 +76,16 @@ function addCash(bank: Command, kind: 'deposit' | 'debit', about: string): void 
     .command(`${kind} <user> <amount>`)
     .description(`${about}, in minor units; the same reference is booked once`)
     .option('--reference <text>', `what names the ${kind} (default: a new name)`)
+    .option(...offline)
     .examples(`mupib bank ${kind} alice 5000`, `mupib bank ${kind} alice 5000 --reference "transfer of 12 March"`)
-    .does(async (output, user: string, amount: string, options: { reference?: string }) => {
+    .does(async (output, user: string, amount: string, options: Offline & { reference?: string }) => {
       const { accountOf } = await argumentsModule()
       // the service would answer with the pattern of its schema
       parseAmount(amount)
       const reference = options.reference ?? randomUUID()
       const again = options.reference === undefined ? `--reference ${reference}` : 'the same reference'
       const hint = () => `it may be booked all the same: repeat it with ${again}`
-      await withBank(output, async operations => {
+      await withBooks(output, options, async operations => {
         const account = await accountOf(operations, output.dir, user)
         const { account: after, bookedBefore } = await underWay(output, hint, () =>
           operations[kind](account, amount, reference).catch(naming(account, user)),
@@ -96,19 +107,20 @@ function addStatement(bank: Command): void {
     .description('what moved on an account, with its running balance; without a user, on every account')
     .option('--after <entry>', 'only what follows the entry with this number, which an earlier statement shows')
     .option('--csv', 'as CSV')
+    .option(...offline)
     .examples(
       'mupib bank statement alice',
       'mupib bank statement alice --csv > alice.csv',
       'mupib bank statement --after 1200',
     )
-    .does(async (output, user: string | undefined, options: { csv?: boolean; after?: string }) => {
+    .does(async (output, user: string | undefined, options: Offline & { csv?: boolean; after?: string }) => {
       const [{ accountOf, numberOf }, { statementToCsv, statementsToCsv, wholeStatement }] = await Promise.all([
         argumentsModule(),
         import('./json.ts'),
       ])
       const { after = '0' } = options
       const since = after === '0' ? 0 : numberOf(after, 'journal entry')
-      await withBank(output, async operations => {
+      await withBooks(output, options, async operations => {
         const statementOf = (key: string) => wholeStatement(after => operations.statement(key, after), since)
         if (user !== undefined) {
           const account = await accountOf(operations, output.dir, user)
@@ -190,9 +202,10 @@ function addBooks(bank: Command): void {
   bank
     .command('books')
     .description("the bank's whole position, checked against its journal; exit 1 where it does not hold")
+    .option(...offline)
     .examples('mupib bank books')
-    .does(async output => {
-      await withBank(output, async operations => {
+    .does(async (output, options: Offline) => {
+      await withBooks(output, options, async operations => {
         const books = await operations.books()
         output.result(books, booksText)
         if (!books.check.holds) process.exitCode = 1

@@ -8,7 +8,7 @@ import { isName } from '../../proto/records.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import { partyConfigFile, readCertificateFile } from '../shared/actor-home.ts'
 import { besideFile, parseJsonFile, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
-import type { BankOperations } from './operations.ts'
+import type { BooksOperations } from './operations.ts'
 
 /** Folders with parties that have an account; auditors are at the top of the network's folder. */
 const partyFolders = ['users', 'vendors'] as const
@@ -58,7 +58,7 @@ export function keyOf(dir: string, party: string): string {
  * Returns the account that a party uses now, unless a key is given. Only the bank knows it: the party's folder may be
  * elsewhere or hold a former key, and an auditor keeps the account of its first one. Throws `bad_input`.
  */
-export async function accountOf(bank: BankOperations, dir: string, party: string): Promise<string> {
+export async function accountOf(bank: BooksOperations, dir: string, party: string): Promise<string> {
   if (isKey(party)) return keyOf(dir, party)
   const file = certificateFileOf(dir, party)
   if (file === undefined && !isName(party)) throw unknownParty(party)

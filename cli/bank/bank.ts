@@ -25,8 +25,9 @@ import type { GivenBack } from '../shared/payment.ts'
 import { commandReachMs, reachLedger } from '../shared/reach-ledger.ts'
 import type { OwnSequence } from '../shared/sequence.ts'
 import { serialText } from '../shared/serial.ts'
-import { type Account, partyRoles, type Redemption, type Starts } from './account-store.ts'
+import type { Redemption, Starts } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
+import { type AccountWithBalance, Books, type CashBooked } from './books.ts'
 import { bookCash } from './cash.ts'
 import type { OpeningRequest } from './channel-rules.ts'
 import { Channels } from './channels.ts'
@@ -48,7 +49,7 @@ import { isFormerKey, type ReputationEvidence, Reputations } from './reputation.
 import type { Reputation } from './reputation-store.ts'
 import { type Returned, Returns } from './returns.ts'
 import { orderBytes } from './rules.ts'
-import { type BooksReport, type PublicationSummary, reportBooks, type StatementRow, statementOf } from './statements.ts'
+import type { PublicationSummary } from './statements.ts'
 import type { Issued, PaidOrder } from './store.ts'
 import { type TokenKnown, tokenStates } from './token-state.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './transfers.ts'
@@ -96,17 +97,7 @@ export interface IssueRequest {
   readonly order?: string
 }
 
-export interface AccountWithBalance extends Account {
-  readonly balance: bigint
-}
-
-/** An account after a deposit or a debit. */
-export interface CashBooked extends AccountWithBalance {
-  /** If nothing has moved, because the reference was booked already: when, in milliseconds since 1970. */
-  readonly bookedBefore: number | undefined
-}
-
-export class Bank {
+export class Bank extends Books {
   readonly home: BankHome
   readonly client: LedgerClient
   readonly book: MemberBook
@@ -130,6 +121,7 @@ export class Bank {
     sequences: Readonly<Record<SequenceKind, OwnSequence>>,
     { policy, isForCommand = false }: BankOptions,
   ) {
+    super(context)
     this.home = context.home
     this.client = client
     this.book = book
@@ -249,25 +241,6 @@ export class Bank {
     return this.#context.accounts.accountOf(certificate)
   }
 
-  /** Throws `no_account`. */
-  account(key: AccountId): AccountWithBalance {
-    const account = this.#context.accounts.account(key)
-    if (!account) throw noAccountError(key)
-    return { ...account, balance: this.#context.accounts.balanceOf(key)! }
-  }
-
-  async accounts(): Promise<AccountWithBalance[]> {
-    const accounts = await this.#context.accounts.accounts()
-    return accounts.map(account => ({ ...account, balance: this.#context.accounts.balanceOf(account.key)! }))
-  }
-
-  /** Returns the accounts that the parties of this name use now: one for each role at most. */
-  accountsNamed(name: string): AccountWithBalance[] {
-    return partyRoles
-      .flatMap(role => this.#context.accounts.accountNamed(role, name) ?? [])
-      .map(key => this.account(key))
-  }
-
   /** Throws `wrong_role` or `certificate_dead` for an operator's new order whose tokens nobody could spend or return. */
   checkHolder(key: AccountId, order = ''): void {
     if (order && this.#context.tokens.order(key, order)) return
@@ -280,18 +253,10 @@ export class Bank {
       })
   }
 
-  /** Books money that came in. Throws like `bookCash`. */
-  async deposit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
+  /** Books money that came in, and pays what has waited for it. Throws like `bookCash`. */
+  override async deposit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
     const bookedBefore = await this.#bringIn(key, () =>
       bookCash(this.#context, { kind: 'deposit', key, amount, reference }),
-    )
-    return { ...this.account(key), bookedBefore }
-  }
-
-  /** Books money that goes out, or takes a deposit back. Throws like `bookCash`. */
-  async debit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
-    const bookedBefore = await this.#context.books.run(() =>
-      bookCash(this.#context, { kind: 'debit', key, amount, reference }),
     )
     return { ...this.account(key), bookedBefore }
   }
@@ -445,19 +410,9 @@ export class Bank {
     return this.#expiry.expireDue(now)
   }
 
-  /** Returns a page of an account's entries after the one with a number, oldest first. Throws `no_account`. */
-  statement(account: AccountId, after = 0): Promise<StatementRow[]> {
-    return statementOf(this.#context, account, after)
-  }
-
   /** Returns what was paid for a token block, if anything. */
   redemption(record: Digest): Redemption | undefined {
     return this.#context.accounts.redemption(record)
-  }
-
-  /** Returns the books, checked against their journal. */
-  books(): Promise<BooksReport> {
-    return reportBooks(this.#context)
   }
 
   publications(before = Number.MAX_SAFE_INTEGER): Promise<PublicationSummary[]> {

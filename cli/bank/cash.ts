@@ -14,7 +14,7 @@ const depositsMax = limits.amount / 2n
 
 const events = { deposit: depositEvent, debit: debitEvent } as const
 
-interface CashOrder {
+export interface CashOrder {
   readonly kind: keyof typeof events
   readonly key: AccountId
   readonly amount: Amount

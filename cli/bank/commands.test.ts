@@ -11,10 +11,13 @@ import { certificateToPem } from '../../proto/certificates.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { createProgram } from '../main.ts'
 import { groupFromJson } from '../shared/payment.ts'
-import { decideBlock, identify } from '../testing/bank.ts'
+import { decideBlock, identify, openAccount } from '../testing/bank.ts'
+import { foundBank } from '../testing/bank-world.ts'
 import { payWith, userKey, writeHome } from '../testing/homes.ts'
 import { run as runHere } from '../testing/in-process.ts'
 import { certificateOf } from './arguments.ts'
+import { withStore } from './books.ts'
+import { writeLastStatement } from './last-statement.ts'
 import * as lazy from './lazy.ts'
 
 const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
@@ -148,7 +151,7 @@ it('bank books names what does not hold, and exits with 1', async () => {
     check,
     outstandingTokens: [],
   })
-  const bank = vi.spyOn(lazy, 'withBank').mockImplementation((_, work) => work({ books } as never))
+  const bank = vi.spyOn(lazy, 'withBooks').mockImplementation((_, __, work) => work({ books } as never))
   onTestFinished(() => bank.mockRestore())
   expect(await runHere('bank', 'books', '--no-json')).toMatchObject({
     exitCode: 1,
@@ -156,4 +159,28 @@ it('bank books names what does not hold, and exits with 1', async () => {
       /not issued yet +4$.*^issued by thieves +40, from publication 6 on.*^check +one fault; another$.*^alice +barred +shop +2 +0 +12$/ms,
     ),
   })
+})
+
+it('reads the books without validators, and books cash unless a recovery has not finished', async () => {
+  const { net, bank } = await foundBank()
+  onTestFinished(() => net.close())
+  const offline = async (...args: string[]): Promise<unknown> => {
+    const { output, errors } = await runHere('bank', ...args, '--offline', '--dir', net.dir, '--quiet')
+    return output ? JSON.parse(output) : JSON.parse(errors).error.code
+  }
+  await openAccount(bank, net, 'user', 'alice', 10)
+  const whileOpen = await offline('accounts')
+  await bank.close()
+  await net.validators[0]!.stop()
+  expect(whileOpen).toBe('store_locked')
+  expect(await offline('debit', 'alice', '11')).toBe('insufficient_funds')
+  expect(await offline('debit', 'alice', '7')).toMatchObject({ balance: '3' })
+  expect(await offline('accounts')).toMatchObject([{ name: 'alice', balance: '3' }])
+  expect(await offline('statement', 'alice')).toMatchObject({ rows: [{ amount: '10' }, { amount: '-7' }] })
+  expect(await offline('books')).toMatchObject({ own: { cash: '-3' }, check: { holds: true } })
+  expect(await offline('deposit', 'alice', '1')).toMatchObject({ balance: '4' })
+  await withStore(bank.home, context => context.write([context.tokens.putRecovering(true)]))
+  expect(await offline('debit', 'alice', '1')).toBe('store_behind')
+  await expect(writeLastStatement(net.dir, 'auditor', net.dir)).rejects.toMatchObject({ code: 'store_behind' })
+  expect(await offline('accounts')).toMatchObject([{ balance: '4' }])
 })

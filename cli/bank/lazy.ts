@@ -4,3 +4,6 @@ import type * as operations from './operations.ts'
 /** Does something with the bank in a directory. Throws what the operation throws. */
 export const withBank: typeof operations.withBank = async (output, work) =>
   (await import('./operations.ts')).withBank(output, work)
+
+export const withBooks: typeof operations.withBooks = async (output, options, work) =>
+  (await import('./operations.ts')).withBooks(output, options, work)

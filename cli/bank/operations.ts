@@ -10,7 +10,8 @@ import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
 import { type Json, type Output, plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
 import { partyRoles } from './account-store.ts'
-import type { Bank, CashBooked } from './bank.ts'
+import type { Bank } from './bank.ts'
+import type { Books, CashBooked } from './books.ts'
 import { type BankHome, openBankHome } from './home.ts'
 import {
   accountToJson,
@@ -44,9 +45,29 @@ const cashToJson = ({ bookedBefore, ...account }: CashBooked) => ({
   ...(bookedBefore !== undefined && { bookedBefore: isoTime(bookedBefore) }),
 })
 
+/** The operations that need no ledger. */
+export type BooksOperations = ReturnType<typeof booksOperations>
+
+export function booksOperations(bank: Books) {
+  return {
+    accounts: async (name?: string) => ({
+      accounts: (name === undefined ? await bank.accounts() : bank.accountsNamed(name)).map(accountToJson),
+    }),
+    deposit: async (account: string, amount: string, reference: string) =>
+      cashToJson(await bank.deposit(account, parseAmount(amount), reference)),
+    debit: async (account: string, amount: string, reference: string) =>
+      cashToJson(await bank.debit(account, parseAmount(amount), reference)),
+    /** Returns a page for `wholeStatement`. */
+    statement: async (account: string, after: number) =>
+      statementToJson(bank.account(account), await bank.statement(account, after)),
+    books: async () => plain(booksToJson(await bank.books())),
+  }
+}
+
 /** Creates the operations on a bank that runs in this process. */
 export function bankOperations(bank: Bank, checks: CertificateChecks) {
   return {
+    ...booksOperations(bank),
     /** Opens an account for a certificate in base64. */
     async open(certificate: string) {
       const der = certificateBytes(certificate)
@@ -55,13 +76,6 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
       const checked = isOfEnded ? parseCertificate(der) : checks.check(der, partyRoles, Date.now())
       return { account: accountToJson(await bank.openAccount(checked)) }
     },
-    accounts: async (name?: string) => ({
-      accounts: (name === undefined ? await bank.accounts() : bank.accountsNamed(name)).map(accountToJson),
-    }),
-    deposit: async (account: string, amount: string, reference: string) =>
-      cashToJson(await bank.deposit(account, parseAmount(amount), reference)),
-    debit: async (account: string, amount: string, reference: string) =>
-      cashToJson(await bank.debit(account, parseAmount(amount), reference)),
     issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(bank, request))), published: false }),
     async issueFinal(request: IssueJson): Promise<Json> {
       const handed = await bank.issueFinal(orderOf(bank, request))
@@ -75,10 +89,6 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
     redeemEnded: async (auditor: string, after: number) => plain(await bank.redeemEnded(auditor, after)),
-    /** Returns a page for `wholeStatement`. */
-    statement: async (account: string, after: number) =>
-      statementToJson(bank.account(account), await bank.statement(account, after)),
-    books: async () => plain(booksToJson(await bank.books())),
     proof: async (publication: number) => proofJson(bank.proof(publication)),
     status: async () => plain(bank.status()),
   }
@@ -122,4 +132,18 @@ export async function withBank<T>(output: Output, work: (operations: BankOperati
   } finally {
     await bank.close()
   }
+}
+
+/** Does the same with operations that need no ledger. `offline` does without it, and throws like `withStore`. */
+export async function withBooks<T>(
+  output: Output,
+  { offline }: { readonly offline?: boolean },
+  work: (operations: BooksOperations) => Promise<T>,
+): Promise<T> {
+  if (!offline || runningService(output.dir, 'bank')) return withBank(output, work)
+  const { Books, withStore } = await import('./books.ts')
+  return withStore(openBankHome(output.dir), context => {
+    if (context.tokens.isRecovering()) output.progress('this store is an old copy whose recovery has not finished')
+    return work(booksOperations(new Books(context)))
+  })
 }
