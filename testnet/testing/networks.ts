@@ -45,7 +45,7 @@ export class TestNetwork {
   /** A network of four that has, for all loads of a test file together, enough blocks prepared. */
   static async openForLoads(
     options: Pick<UpOptions, 'relay' | 'byzantine'> = {},
-    blocksPerUser = 600,
+    blocksPerUser = 720,
   ): Promise<TestNetwork> {
     const network = await TestNetwork.open(4, options)
     try {
