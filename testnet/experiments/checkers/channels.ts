@@ -101,7 +101,7 @@ export const channelsFair: Checker = run => {
   const inquiry = new Inquiry('F1', 'an honest party of a channel loses at most one unit')
   const channels = channelsOf(run)
   const isRevoked = isBankRevoked(run)
-  // the ledger cannot make a revoked bank pay, and one that does not start again shows no books
+  // the ledger cannot make a revoked bank pay, and one with an old store shows no books
   const isFrozen = ({ escrow }: ChannelSeen): boolean => isRevoked && escrow.held > 0n
   if (isRevoked && [...eventsOf(run, 'service')].length === 0) return inquiry.finding()
   const judged = channels.filter(channel => !isFrozen(channel))

@@ -1,7 +1,9 @@
 // The channels of a real run: a till and clients as processes of their own, beside the network.
 
+import { withStore } from '../../../cli/bank/books.ts'
+import { openBankHome } from '../../../cli/bank/home.ts'
 import type { Digest } from '../../../proto/hash.ts'
-import { readChannelBooks } from '../../load/channels/book.ts'
+import { booksAt, booksIn, type ChannelBooks, readChannelBooks } from '../../load/channels/book.ts'
 import { type SeenLine, seenFileOf } from '../../load/channels/client-process.ts'
 import {
   type ChannelGroup,
@@ -142,7 +144,14 @@ export async function readChannels(context: FaultContext): Promise<void> {
   // or all checks of channels would hold for nothing
   if (agreed.length === 0 && field.revoked.size === 0)
     recorder.see({ type: 'unfinished', what: 'no client has drafted a channel' })
-  await readChannelBooks(market.bank, [till, ...clientsOf(field)], agreed, seen => recorder.see(seen))
+  const read = (books: ChannelBooks) =>
+    readChannelBooks(books, [till, ...clientsOf(field)], agreed, seen => recorder.see(seen))
+  const { name, folder } = field.files.bank
+  // a revoked bank ends by itself; an old copy that it could not recover says nothing
+  if (field.revoked.has(name) && !field.unrecovered.has(name)) {
+    await field.stop(name)
+    await withStore(openBankHome(folder), stored => read(booksIn(stored)))
+  } else await read(booksAt(market.bank))
   // last, because without the books every unit would look unpaid
   for (const [channel, service] of units) recorder.see({ type: 'service', channel, ...service })
 }

@@ -42,8 +42,9 @@ const bookReadsMax = 4
 const bookPauseMs = 2_000
 
 function marketOf({ market, field }: RealRun): Market {
-  const left = (all: Market['banks']) => new Map([...all].filter(([name]) => !field.removed.has(name)))
-  return { ...market, banks: left(market.banks), auditors: left(market.auditors) }
+  const without = (gone: ReadonlySet<string>, all: Market['banks']) =>
+    new Map([...all].filter(([name]) => !gone.has(name)))
+  return { ...market, banks: without(field.removed, market.banks), auditors: without(field.revoked, market.auditors) }
 }
 
 /** Returns the tills that still wait for an auditor when every payment has had its time. */

@@ -1,40 +1,66 @@
 // Reads how the bank accounts for channels at the end of a run.
-import type { StatementOfJson } from '../../../cli/bank/json.ts'
+import { Books } from '../../../cli/bank/books.ts'
+import type { Context } from '../../../cli/bank/context.ts'
+import { type StatementOfJson, wholeStatement } from '../../../cli/bank/json.ts'
+import { booksOperations } from '../../../cli/bank/operations.ts'
 import { readCertificateFile } from '../../../cli/shared/actor-home.ts'
 import { toMupibError } from '../../../cli/shared/errors.ts'
 import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/hash.ts'
 import type { EventOf } from '../../experiments/checkers/inquiry.ts'
 import type { Seen } from '../../experiments/history.ts'
 import type { Actor } from '../../network/folders.ts'
 import { type Operator, statementAt } from '../market.ts'
 
-interface BankChannel {
-  readonly status?: Omit<EventOf<'channelStatus'>, 'type' | 'at'>
+type Status = Omit<EventOf<'channelStatus'>, 'type' | 'at'>
+
+/** What a bank has on channels and accounts. */
+export interface ChannelBooks {
+  /** Undefined for a channel that was never opened. */
+  status(channel: Digest): Promise<Status | undefined>
+  statement(key: string): Promise<StatementOfJson>
+  reputation(key: string): Promise<{ readonly reputation: number }>
 }
+
+/** Asks a running bank. */
+export const booksAt = (bank: Operator): ChannelBooks => ({
+  status: channel =>
+    bank<{ status?: Status }>('GET', `/channels/${channel}`).then(
+      ({ status }) => status,
+      error => (toMupibError(error).code === 'not_found' ? undefined : Promise.reject(error)),
+    ),
+  statement: key => statementAt(bank, key),
+  reputation: key => bank('GET', `/reputation/${key}`),
+})
+
+/** Reads the store of a stopped one. */
+export const booksIn = (context: Context): ChannelBooks => ({
+  async status(channel) {
+    const status = context.channels.file(channel)?.status
+    return status && { ...status, paid: `${status.paid}`, returned: `${status.returned}` }
+  },
+  statement: key => wholeStatement(after => booksOperations(new Books(context)).statement(key, after)),
+  reputation: key => context.reputations.of(key),
+})
 
 /** Reports how the channels ended, their escrow, and the parties' balances and reputations. Throws if the bank does not answer. */
 export async function readChannelBooks(
-  bank: Operator,
+  bank: ChannelBooks,
   parties: readonly Actor[],
   channels: readonly Extract<Seen, { type: 'channel' }>[],
   see: (seen: Seen) => void,
 ): Promise<void> {
   for (const { channel } of channels) {
-    try {
-      const { status } = await bank<BankChannel>('GET', `/channels/${channel}`)
-      if (!status) continue
-      const { state, by, index, paid, returned, contestedAt } = status
-      see({ type: 'channelStatus', channel, state, by, index, paid, returned, contestedAt })
-    } catch (error) {
-      // the bank refused to open it
-      if (toMupibError(error).code !== 'not_found') throw error
-    }
+    const status = await bank.status(channel)
+    if (!status) continue
+    const { state, by, index, paid, returned, contestedAt } = status
+    see({ type: 'channelStatus', channel, state, by, index, paid, returned, contestedAt })
   }
   const statements = new Map<string, StatementOfJson>()
   for (const { name, certificateFile } of parties) {
     const key = toHex(readCertificateFile(certificateFile).facts.publicKey)
-    const statement = await statementAt(bank, key)
-    const { reputation } = await bank<{ reputation: number }>('GET', `/reputation/${key}`)
+    const statement = await bank.statement(key)
+    const { reputation } = await bank.reputation(key)
     statements.set(name, statement)
     const deposited = String(BigInt(sumOf(statement, 'deposit')) + BigInt(sumOf(statement, 'debit')))
     see({ type: 'account', party: name, deposited, balance: statement.account.balance, reputation })
