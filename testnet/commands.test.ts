@@ -159,6 +159,9 @@ test(
     await succeed('--dir', dir, 'testnet', 'restart', 'v1')
     for (const name of ['vendor-1', 'auditor'])
       await succeed('--dir', dir, 'authority', 'revoke', name, '--reason', 'x')
+    // its bank tells it
+    const { logFile } = openNetwork(dir).auditor
+    await eventually(() => expect(fs.readFileSync(logFile, 'utf8')).toContain('revoked this key'), failureLimitMs)
     await succeed('--dir', dir, 'testnet', 'down')
     await within('the runner ends', ended)
     const leftOut = async () => {

@@ -43,6 +43,8 @@ export interface AuditorOptions {
   readonly without?: readonly string[]
   /** Throws `unreachable` unless the validators answer within so many milliseconds. By default waits for ever. */
   readonly reachMs?: number
+  /** Makes a start fail that waits for the validators. */
+  readonly signal?: AbortSignal
 }
 
 /** How long a graceful stop waits for the verdicts on what it flushed, and for the banks. */
@@ -65,6 +67,7 @@ export class Auditor {
   readonly storeCheck: StoreCheck
   readonly frozen: FrozenTransfers
   readonly windingUp: WindingUp
+  readonly client: LedgerClient
   readonly #parts: Parts
 
   private constructor(parts: Parts) {
@@ -83,6 +86,7 @@ export class Auditor {
     this.intake = parts.intake
     this.channels = parts.channels
     this.members = parts.members
+    this.client = parts.client
   }
 
   /**
@@ -97,9 +101,10 @@ export class Auditor {
     let client: LedgerClient | undefined
     let auditor: Auditor | undefined
     try {
-      client = await connectMember(home, log)
+      const members = await MemberBook.open(home.members, opened)
+      client = await connectMember(home, log, options.signal)
       await (reachMs === undefined ? client.ready() : reachLedger(client, reachMs))
-      auditor = new Auditor(await openParts(context, client, opened, recover))
+      auditor = new Auditor(await openParts(context, client, members, recover))
       await auditor.#resume(recover, without)
       return auditor
     } catch (error) {
@@ -216,8 +221,7 @@ export class Auditor {
   }
 }
 
-async function openParts(context: Context, client: LedgerClient, database: Database, recover: boolean) {
-  const members = await MemberBook.open(context.home.members, database)
+async function openParts(context: Context, client: LedgerClient, members: MemberBook, recover: boolean) {
   const follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
   try {
     // transfers name it, and none could be taken back

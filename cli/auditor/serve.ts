@@ -11,18 +11,23 @@ import { openAuditorHome } from './home.ts'
 export async function serveAuditor(output: Output, recover: boolean, without: readonly string[]): Promise<void> {
   if (without.length > 0 && !recover) throw new MupibError('usage', '--without needs --recover')
   const home = openAuditorHome(output.dir)
-  const [{ askingLedger, serveParty }, { Auditor }, { createAuditorServer }, { auditorOperations }] = await Promise.all(
-    [import('../shared/serve.ts'), import('./auditor.ts'), import('./service.ts'), import('./operations.ts')],
-  )
-  await serveParty(home, output, async log => {
+  const [{ askingLedger, serveMember }, { Auditor }, { createAuditorServer }, { auditorOperations }] =
+    await Promise.all([
+      import('../shared/serve.ts'),
+      import('./auditor.ts'),
+      import('./service.ts'),
+      import('./operations.ts'),
+    ])
+  await serveMember(home, output, async (log, signal) => {
     const { idleMs } = home.genesis.timing
-    const open = (log: PartyLog) => Auditor.open({ home, recover, without, log })
+    const open = (log: PartyLog) => Auditor.open({ home, recover, without, log, signal })
     const auditor = await askingLedger(output, open, { recover, idleMs, log })
     const options = { identity: identityOf(home), checks: auditor.checks }
     return {
       title: 'the auditor',
       server: createAuditorServer(auditor, await auditorOperations(auditor), options),
       peerId: peerIdOf(home.key.publicKey),
+      client: auditor.client,
       failed: auditor.failed,
       close: () =>
         shutDown(

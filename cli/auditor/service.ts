@@ -9,7 +9,7 @@ import { addChannelBookRoutes, callerKey } from '../channel/escrow/routes.ts'
 import { channelSchemas } from '../channel/escrow/schemas.ts'
 import { channelWork } from '../channel/limits.ts'
 import { FieldReader } from '../shared/config.ts'
-import { addMemberRoute } from '../shared/member-routes.ts'
+import { addMemberRoutes } from '../shared/member-routes.ts'
 import { checkDigest, presentedFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
 import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../shared/server.ts'
@@ -49,7 +49,7 @@ export function createAuditorServer(
   addPartyRoutes(server, auditor, operations)
   addOperatorRoutes(server, operations)
   addTokenStateRoute(server, auditor)
-  addMemberRoute(server, auditor.members, () => auditor.context.store.recoveredAt())
+  addMemberRoutes(server, auditor.members, () => auditor.context.store.recoveredAt())
   addChannelRoutes(server, auditor)
   return server
 }

@@ -76,6 +76,8 @@ export interface BankOptions {
    */
   readonly isForCommand?: boolean
   readonly log?: PartyLog
+  /** Makes a start fail that waits for the validators. */
+  readonly signal?: AbortSignal
   /** Used instead of the home's store. */
   readonly database?: Database
 }
@@ -173,7 +175,7 @@ export class Bank extends Books {
     let follower: MemberFollower | undefined
     let bank: Bank | undefined
     try {
-      client = await connectMember(home, log)
+      client = await connectMember(home, log, options.signal)
       if (options.isForCommand) await reachLedger(client, commandReachMs)
       follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences()

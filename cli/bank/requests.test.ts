@@ -141,6 +141,7 @@ describe('who may ask what', () => {
         "/channels/{channel}/close",
         "/debits",
         "/deposits",
+        "/dismissals/{certificate}",
         "/issue",
         "/members",
         "/misconduct",

@@ -15,17 +15,17 @@ export interface ServeOptions {
 /** Runs the bank until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
 export async function serveBank(output: Output, { recover = false, spending }: ServeOptions): Promise<void> {
   const home = openBankHome(output.dir)
-  const [{ askingLedger, serveParty }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
+  const [{ askingLedger, serveMember }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
     import('../shared/serve.ts'),
     import('./bank.ts'),
     import('./service.ts'),
     import('./operations.ts'),
   ])
-  await serveParty(home, output, async log => {
+  await serveMember(home, output, async (log, signal) => {
     const checks = new CertificateChecks(home.roots, home.members)
     const policy = issuePolicyOf(home, checks)
     const { idleMs } = home.genesis.timing
-    const bank = await askingLedger(output, log => Bank.open({ home, policy, recover, spending, log }), {
+    const bank = await askingLedger(output, log => Bank.open({ home, policy, recover, spending, log, signal }), {
       recover,
       idleMs,
       log,
@@ -34,6 +34,7 @@ export async function serveBank(output: Output, { recover = false, spending }: S
       title: 'the bank',
       server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),
       peerId: peerIdOf(home.key.publicKey),
+      client: bank.client,
       failed: bank.failed,
       close: () => bank.close(),
     }

@@ -6,7 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import { hangUpOf } from '../shared/admission.ts'
-import { addMemberRoute } from '../shared/member-routes.ts'
+import { addMemberRoutes } from '../shared/member-routes.ts'
 import { plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
@@ -77,7 +77,7 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
     addOperatorRoutes(routes, operations, bank)
     addTokenRoutes(routes, operations, bank)
     addChannelRoutes(routes, bank)
-    addMemberRoute(routes, bank.book, () => bank.startedAt)
+    addMemberRoutes(routes, bank.book, () => bank.startedAt)
     done()
   })
   return server

@@ -11,7 +11,7 @@ import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecord, type Membership, type Revocation, recordKinds, type SignedRecord } from '../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/client-messages.ts'
-import type { Members } from './members.ts'
+import { certificatesFor, type Members } from './members.ts'
 import { numberAt, put, putNumber } from './rows.ts'
 import { actorKey, actorPrefixes, actorRange } from './store-keys.ts'
 
@@ -76,9 +76,20 @@ export function checkPage(page: AuthorityPage, kind: AuthorityKind, known: Autho
       throw new MupibError('bad_proof', `a ${kind} that does not follow on the one before it`)
     last = { number: record.number, digest }
   }
-  const { verdict } = verifyAnswer(page.answer, genesisHash(genesis), validatorKeys(genesis))
-  if (verdict.record !== last.digest || verdict.refusal !== undefined)
-    throw new MupibError('bad_proof', `the ledger did not accept the last ${kind}`)
+  checkAccepted(last.digest, page.answer, genesis)
+}
+
+function checkAccepted(record: Digest, answer: RecordAnswer, genesis: Genesis): void {
+  const { verdict } = verifyAnswer(answer, genesisHash(genesis), validatorKeys(genesis))
+  if (verdict.record !== record || verdict.refusal !== undefined)
+    throw new MupibError('bad_proof', 'the ledger did not accept this record of the authority')
+}
+
+/** Returns a single record of the authority, if the answer proves that the ledger has accepted it. Throws `bad_proof`, `malformed`. */
+export function acceptedRecord(bytes: Uint8Array, answer: RecordAnswer, genesis: Genesis): Membership | Revocation {
+  const { record, digest } = readRecord(bytes)
+  checkAccepted(digest, answer, genesis)
+  return record
 }
 
 export class MemberBook {
@@ -90,6 +101,9 @@ export class MemberBook {
     membership: { number: 0, digest: zeroDigest },
     revocation: { number: 0, digest: zeroDigest },
   }
+  /** Numbers of the records that have revoked a certificate, and of those that have ended a member, by its name. */
+  readonly #revocations = new Map<Digest, number>()
+  readonly #ends = new Map<string, number>()
   #height = 0
   #writtenHeight = 0
 
@@ -113,6 +127,8 @@ export class MemberBook {
   #apply({ record, digest }: SignedRecord<Membership | Revocation>, answer: RecordAnswer | undefined): void {
     this.members.apply(record, answer && decodeHeader(answer.header).time)
     this.#heads[record.kind] = { number: record.number, digest }
+    if (record.kind === 'membership' && record.action === 'end') this.#ends.set(record.name, record.number)
+    if (record.kind === 'revocation') this.#revocations.set(record.certificate, record.number)
   }
 
   head(kind: AuthorityKind): AuthorityHead {
@@ -160,6 +176,17 @@ export class MemberBook {
     if (last <= number) return undefined
     const rows = Array.from({ length: last - number }, (_, i) => this.#database.get(rowKey(kind, number + 1 + i))!)
     return { records: rows.map(row => decodeRow(row).bytes), answer: decodeRow(rows.at(-1)!).answer! }
+  }
+
+  /** Returns the record that has revoked the key of a member's certificate, or else the one that has ended the member. */
+  dismissalOf(certificate: Digest): DecidedRecord | undefined {
+    const member = this.members.ofCertificate(certificate)
+    if (!member) return undefined
+    const ofKey = certificatesFor(member, this.members.certificate(certificate)!.publicKey)
+    const [revocation] = ofKey.flatMap(({ fingerprint }) => this.#revocations.get(fingerprint) ?? [])
+    const number = revocation ?? this.#ends.get(member.name)
+    if (number === undefined) return undefined
+    return decodeRow(this.#database.get(rowKey(revocation ? 'revocation' : 'membership', number))!)
   }
 
   /** Resolves once nothing is being written any more. */

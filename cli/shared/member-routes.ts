@@ -1,12 +1,14 @@
 // `GET /members` at banks and auditors: passes on the authority's records to tills and wallets (member-news.ts).
-// Tills also learn from it that an auditor has lost its store, or that a bank may have.
+// Tills also learn from it that an auditor has lost its store, or that a bank may have. `GET /dismissals` is for
+// members that the validators no longer answer (dismissal.ts).
 import type { FastifyInstance } from 'fastify'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { authorityKinds, type MemberBook, pageMax } from './member-book.ts'
-import { anyHex, count, countText, list, object, route } from './schemas.ts'
+import { anyHex, count, countText, hex, list, object, route } from './schemas.ts'
 import { atMost } from './timers.ts'
 
 /** How long a request waits for news, in milliseconds. */
@@ -24,6 +26,12 @@ const schema = route(
   },
 )
 
+const dismissalSchema = route(
+  "the authority's record that has revoked the key of a member's certificate, or ended that member; else empty",
+  object({}, { record: anyHex(limits.recordBytes), answer: anyHex(limits.clientFrameBytes) }),
+  { params: object({ certificate: hex(32) }) },
+)
+
 interface Query {
   readonly membership: string
   readonly revocation: string
@@ -33,10 +41,18 @@ interface Query {
 }
 
 /**
- * Adds the route; `book` must follow the ledger. `lossOf` returns since when the party may lack what an earlier store
+ * Adds the routes; `book` must follow the ledger. `lossOf` returns since when the party may lack what an earlier store
  * held: an auditor's last recovery, or a bank's last start.
  */
-export function addMemberRoute(server: FastifyInstance, book: MemberBook, lossOf: () => number): void {
+export function addMemberRoutes(server: FastifyInstance, book: MemberBook, lossOf: () => number): void {
+  server.get<{ Params: { certificate: Digest } }>(
+    '/dismissals/:certificate',
+    { config: { access: 'anyone' }, schema: dismissalSchema },
+    async ({ params }) => {
+      const found = book.dismissalOf(params.certificate)
+      return found ? { record: toHex(found.bytes), answer: toHex(encodeRecordAnswer(found.answer!)) } : {}
+    },
+  )
   server.get<{ Querystring: Query }>(
     '/members',
     { config: { access: ['user', 'vendor', 'bank', 'auditor'] }, schema },

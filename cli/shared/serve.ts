@@ -2,9 +2,11 @@
 // in the arguments should not wait for Fastify and libp2p to load.
 
 import Fastify, { type FastifyInstance } from 'fastify'
+import type { LedgerClient } from '../../node/client/types.ts'
 import { createLog, type Log } from '../../node/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { checkUnexpired, type ServiceHome } from './actor-home.ts'
+import { type ActorHome, checkUnexpired, type ServiceHome } from './actor-home.ts'
+import { untilDismissed } from './dismissal.ts'
 import { blocksAfterLoss } from './member-follower.ts'
 import type { Output } from './output.ts'
 import type { PartyLog } from './party-log.ts'
@@ -39,6 +41,13 @@ export async function serveParty(
     })
   })
 }
+
+/** Does the same for a bank or an auditor, and throws like `untilDismissed` as well. */
+export const serveMember = (
+  home: ActorHome,
+  output: Pick<Output, 'progress'>,
+  open: (log: PartyLog, signal: AbortSignal) => Promise<OpenParty & { readonly client: LedgerClient }>,
+): Promise<void> => serveParty(home, output, log => untilDismissed(home, signal => open(log, signal)))
 
 /** Longer than a start takes in a healthy network, in milliseconds. */
 const slowStartMs = 10_000

@@ -160,7 +160,7 @@ export function withKeyAndStoreLost(seed: number, plain: Manifest): Manifest {
     : withTimeToRecover({ ...plain, faults: [...others, ...revocation] })
   const action = random.pick(['wipe', 'oldSnapshot'] as const)
   const loss: Fault = { at, lasts: 300, every: undefined, action, nodes: ['auditor'], rejoin: true }
-  // a start with the revoked key takes half a minute to fail, in which a busy load would use up the run's events
+  // a start with the revoked key may take half a minute to fail, in which a busy load would use up the run's events
   return { ...rekeyed, load: { ...rekeyed.load, probes: 1 }, faults: [...rekeyed.faults, loss] }
 }
 

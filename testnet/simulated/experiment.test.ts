@@ -170,6 +170,10 @@ describe('every rule holds in spite of faults', () => {
       faults: [{ revoke: { member: 'bank' } }, { at: '500ms', for: '100ms', kill: { nodes: 'bank' } }],
     })
     expect(broken(seen)).toEqual([])
+    expect(seen.history).toContainEqual(
+      expect.objectContaining({ node: 'bank', state: 'refuses', code: 'bad_certificate' }),
+    )
+    expect(seen.history).toContainEqual(expect.objectContaining({ type: 'escrow' }))
   })
 
   it('also when a thief uses the auditor’s key', async () => {

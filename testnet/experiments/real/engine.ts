@@ -262,7 +262,7 @@ async function heal(run: RealRun): Promise<void> {
   for (const name of field.validators) field.launchAs(name, undefined)
   // a bank finds out only with its next record; the end of the run may break this off
   field.onBehind = name => void bringBack(run, name).catch(unlessBug)
-  // a robbed one comes back with its new key; a start with the revoked one would take half a minute to fail
+  // a robbed one comes back with its new key; a start with the revoked one may take half a minute to fail
   await Promise.all(field.parties.filter(name => !field.robbed.has(name)).map(name => bringBack(run, name)))
 }
 

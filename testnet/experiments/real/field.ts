@@ -29,7 +29,7 @@ import { holdsWithin } from '../../shared/waiting.ts'
 import type { Recorder } from './recorder.ts'
 
 const statusLimitMs = 400
-/** Validators turn a revoked member away, so it waits for them until it is killed. */
+/** Validators turn a revoked member away, so it waits for them until another member tells it why, or it is killed. */
 const revokedStartMs = 5_000
 
 /** What a validator says of itself on /status, as far as a run looks at it. */
@@ -255,7 +255,7 @@ export class Field {
     })
   }
 
-  /** Kills a process if it is still starting. With a key that was revoked meanwhile, it would take half a minute to fail. */
+  /** Kills a process if it is still starting. With a key that was revoked meanwhile, it may take half a minute to fail. */
   giveUpStart(name: string): void {
     this.#starts.get(name)?.abort(new MupibError('timeout', `${name} was revoked before it was ready`))
   }
@@ -264,7 +264,7 @@ export class Field {
     this.#over.signal.throwIfAborted()
     if (this.#newcomers.has(name)) return new MupibError('not_found', `${name} has not joined yet`)
     // each further attempt would hold up the run for as long as a start may take
-    if (this.revoked.has(name) && this.#problems.get(name) === 'timeout')
+    if (this.revoked.has(name) && ['timeout', 'bad_certificate'].includes(this.#problems.get(name) ?? ''))
       return new MupibError('certificate_dead', `${name} is revoked`)
     this.#recorder.see({ type: 'life', node: name, state: 'starts', code: undefined })
     if (!this.isRunning(name) && !this.replaced.has(name)) await this.inspect?.(name)

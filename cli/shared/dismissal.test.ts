@@ -1,0 +1,144 @@
+import { once } from 'node:events'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import type { LedgerClient } from '../../node/client/types.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
+import { toHex } from '../../proto/bytes.ts'
+import { zeroDigest } from '../../proto/hash.ts'
+import { signRecord } from '../../proto/records.ts'
+import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
+import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
+import { Auditor } from '../auditor/auditor.ts'
+import { openAuditorHome } from '../auditor/home.ts'
+import { admit, endMember, identify, revoke } from '../testing/bank.ts'
+import { writeHome } from '../testing/homes.ts'
+import { silentService } from '../testing/in-process.ts'
+import { PartyWorld } from '../testing/party-world.ts'
+import type { ActorHome } from './actor-home.ts'
+import { untilDismissed } from './dismissal.ts'
+import * as exchanging from './exchange.ts'
+import type { Service } from './server.ts'
+
+let world: PartyWorld
+
+beforeEach(async () => {
+  world = await PartyWorld.start()
+})
+
+afterEach(() => {
+  vi.restoreAllMocks().useRealTimers()
+  return world.close()
+})
+
+const auditorHome = () => openAuditorHome(writeHome(world.net, 'auditor', { services: '../services.json' }))
+const fakeIntervals = () => vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+
+/** Watches over a service. `reason` has why it was stopped. */
+async function serve(home: ActorHome, connected = false): Promise<{ reason?: string }> {
+  fakeIntervals()
+  const client = { connections: () => [{ connected }] } as unknown as LedgerClient
+  const idle = { failed: new Promise(() => {}), close: async () => {} } as Service
+  const { failed, close } = await untilDismissed(home, async () => ({ ...idle, client }))
+  world.onClose(close)
+  const outcome: { reason?: string } = {}
+  failed.catch(({ code, message }) => Object.assign(outcome, { reason: `${code}: ${message}` }))
+  return outcome
+}
+
+const afterRounds = (check: () => void): Promise<void> =>
+  eventually(() => vi.advanceTimersByTime(2_000) && check(), 5_000, 5)
+
+/** Returns once the only other member was asked, and its reply has been dealt with. */
+function hearReply(): Promise<void> {
+  const { calls } = vi.spyOn(exchanging, 'exchange').mockClear().mock
+  return afterRounds(() => expect(calls.length).toBeGreaterThan(1))
+}
+
+it('stops a removed bank, although the first whom it asks never answers', async () => {
+  await world.addBank('bank-2')
+  await world.auditor(20)
+  world.address('bank-2', await silentService(() => {}))
+  const bank = await serve(world.bank.home)
+  endMember(world.net, 'bank')
+  await afterRounds(() => expect(bank.reason).toBe('bad_certificate: the authority has removed bank'))
+})
+
+it('stops a member whose key was revoked by another of its certificates', async () => {
+  await world.auditor(20)
+  const first = world.bank.home.fingerprint
+  await world.renewBank()
+  const bank = await serve(world.bank.home)
+  revoke(world.net, first)
+  await afterRounds(() => expect(bank.reason).toMatch(/revoked this key of bank/))
+})
+
+it('lets a removed auditor run until its key is revoked', async () => {
+  const home = auditorHome()
+  endMember(world.net, 'auditor')
+  await until(() => world.bank.home.members.hasEnded('auditor', 'auditor'))
+  const auditor = await serve(home)
+  await hearReply()
+  expect(auditor).toEqual({})
+  revoke(world.net, home.fingerprint)
+  await afterRounds(() => expect(auditor.reason).toMatch(/revoked this key of auditor/))
+})
+
+it('ends a start that no validator answers, and frees the store', async () => {
+  endMember(world.net, 'auditor')
+  await until(() => world.bank.home.members.hasEnded('auditor', 'auditor'))
+  await world.net.validators[0]!.stop()
+  const home = auditorHome()
+  const start = () => untilDismissed(home, signal => Auditor.open({ home, signal }) as never)
+  await expect(start()).rejects.toThrow('has removed auditor')
+  await expect(Auditor.open({ home, signal: AbortSignal.abort(new Error('early')) })).rejects.toThrow('early')
+})
+
+it('closes a service whose start has got through all the same', async () => {
+  const home = auditorHome()
+  revoke(world.net, home.fingerprint)
+  const close = vi.fn()
+  const start = untilDismissed(home, signal => once(signal, 'abort').then(() => ({ close }) as never))
+  await expect(start).rejects.toThrow('revoked this key')
+  expect(close).toHaveBeenCalled()
+})
+
+it('asks nobody while a quorum is connected', async () => {
+  const exchange = vi.spyOn(exchanging, 'exchange')
+  await serve(auditorHome(), true)
+  vi.advanceTimersByTime(60_000)
+  expect(exchange).not.toHaveBeenCalled()
+})
+
+it('lets no other member stop it', async () => {
+  const { ledger, genesis } = world.net
+  const formerKey = world.bank.home.fingerprint
+  await world.replaceBankKey()
+  const { home } = world.bank
+  revoke(world.net, digestOfName('a user'))
+  admit(world.net, (await identify(world.net, 'auditor', 'liar', keyOf('liar'))).certificate)
+  endMember(world.net, 'auditor')
+  await until(() => home.members.hasEnded('auditor', 'auditor'))
+  expect(home.members.isRevoked(formerKey)).toBe(true)
+  // the ledger refuses it for its number
+  const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest }
+  const revocation = { kind: 'revocation', ...heading, certificate: home.fingerprint, reason: 'x' } as const
+  ledger.take(signRecord(revocation, keyOf('authority')).bytes)
+  const decided = ledger.order.map(({ digest }) => ({
+    record: toHex(ledger.records.get(digest)!),
+    answer: toHex(encodeRecordAnswer(ledger.answers.get(digest)!)),
+  }))
+  world.address('liar', 'http://127.0.0.1:1')
+  const bank = await serve(home)
+  for (const lie of [...decided, { ...decided[0], record: decided.at(-1)!.record }, { record: 'x' }, null]) {
+    const body = Buffer.from(JSON.stringify(lie))
+    vi.spyOn(exchanging, 'exchange').mockResolvedValue({ status: 200, headers: {}, body })
+    await hearReply()
+  }
+  expect(bank).toEqual({})
+})
+
+it('tells strangers nothing about a user', async () => {
+  const user = digestOfName('a user')
+  revoke(world.net, user)
+  await until(() => world.bank.home.members.isRevoked(user))
+  expect(await exchanging.getJson(`/dismissals/${user}`, world.urlOf('bank'))).toEqual({})
+})
