@@ -260,6 +260,14 @@ expect: {verdicts: {01: 3, 11: 4}}
       ['3:13 faults[0].remove: a run with admit needs all its banks (leave out one of the two)'],
     ],
     [
+      'a last statement of an auditor, and a recovery without the only bank',
+      'network: {auditors: 2}\nfaults:\n  - remove: {member: auditor-2, lastStatement: early}\n  - wipe: {nodes: auditor, without: bank}',
+      [
+        '3:48 faults[0].remove.lastStatement: is for a bank (leave it out)',
+        '4:37 faults[1].wipe.without: is for auditors with two banks (leave it out)',
+      ],
+    ],
+    [
       'a bank that is emptied',
       'faults:\n  - wipe: {nodes: bank}',
       [
