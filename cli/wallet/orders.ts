@@ -93,7 +93,8 @@ export class Orders {
     }
     let isUnsent = isNew
     try {
-      await this.#news.refresh({ role: 'bank', name: bank })
+      // not for each repeat: a bank that stalls would hold up every one of them
+      await this.#news.refresh(isNew ? { role: 'bank', name: bank } : undefined)
       home.members.current('bank', bank, Date.now())
       isUnsent = false
       const reply = await this.#parties.bank<Record<string, unknown>>(bank, 'POST', '/withdrawals', { order, count })
