@@ -3,9 +3,9 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { LedgerClient } from '../../node/client/types.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { signRecord } from '../../proto/records.ts'
-import { digestOfName, keyOf } from '../../proto/testing/fixtures.ts'
+import { digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { Auditor } from '../auditor/auditor.ts'
 import { openAuditorHome } from '../auditor/home.ts'
@@ -21,7 +21,7 @@ import type { Service } from './server.ts'
 let world: PartyWorld
 
 beforeEach(async () => {
-  world = await PartyWorld.start()
+  world = await PartyWorld.start({ timing: { idleMs: 200 } })
 })
 
 afterEach(() => {
@@ -33,9 +33,9 @@ const auditorHome = () => openAuditorHome(writeHome(world.net, 'auditor', { serv
 const fakeIntervals = () => vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
 
 /** Watches over a service. `reason` has why it was stopped. */
-async function serve(home: ActorHome, connected = false): Promise<{ reason?: string }> {
+async function serve(home: ActorHome, connected = 0): Promise<{ reason?: string }> {
   fakeIntervals()
-  const client = { connections: () => [{ connected }] } as unknown as LedgerClient
+  const client = { connections: () => Array(connected).fill({ connected: true }) } as unknown as LedgerClient
   const idle = { failed: new Promise(() => {}), close: async () => {} } as Service
   const { failed, close } = await untilDismissed(home, async () => ({ ...idle, client }))
   world.onClose(close)
@@ -101,11 +101,14 @@ it('closes a service whose start has got through all the same', async () => {
   expect(close).toHaveBeenCalled()
 })
 
-it('asks nobody while a quorum is connected', async () => {
+it.for([
+  [2, 1],
+  [3, 0],
+] as const)('with %i of four validators, asks %i at a time', async ([connected, calls]) => {
   const exchange = vi.spyOn(exchanging, 'exchange')
-  await serve(auditorHome(), true)
+  await serve({ ...auditorHome(), genesis: await testGenesis(4) }, connected)
   vi.advanceTimersByTime(60_000)
-  expect(exchange).not.toHaveBeenCalled()
+  expect(exchange).toHaveBeenCalledTimes(calls)
 })
 
 it('lets no other member stop it', async () => {
@@ -122,18 +125,24 @@ it('lets no other member stop it', async () => {
   const heading = { network: ledger.network, signer: genesis.authority.fingerprint, number: 1, previous: zeroDigest }
   const revocation = { kind: 'revocation', ...heading, certificate: home.fingerprint, reason: 'x' } as const
   ledger.take(signRecord(revocation, keyOf('authority')).bytes)
-  const decided = ledger.order.map(({ digest }) => ({
+  const proofOf = ({ digest }: { digest: Digest }) => ({
     record: toHex(ledger.records.get(digest)!),
     answer: toHex(encodeRecordAnswer(ledger.answers.get(digest)!)),
-  }))
+  })
+  const tell = (reply: unknown): Promise<void> => {
+    const body = Buffer.from(JSON.stringify(reply))
+    vi.spyOn(exchanging, 'exchange').mockResolvedValue({ status: 200, headers: {}, body })
+    return hearReply()
+  }
   world.address('liar', 'http://127.0.0.1:1')
   const bank = await serve(home)
-  for (const lie of [...decided, { ...decided[0], record: decided.at(-1)!.record }, { record: 'x' }, null]) {
-    const body = Buffer.from(JSON.stringify(lie))
-    vi.spyOn(exchanging, 'exchange').mockResolvedValue({ status: 200, headers: {}, body })
-    await hearReply()
-  }
+  const decided = ledger.order.map(proofOf)
+  for (const lie of [...decided, { ...decided[0], record: decided.at(-1)!.record }, { record: 'x' }, null])
+    await tell(lie)
   expect(bank).toEqual({})
+  revoke(world.net, home.fingerprint)
+  await tell(proofOf(ledger.order.at(-1)!))
+  expect(bank.reason).toMatch(/revoked this key/)
 })
 
 it('tells strangers nothing about a user', async () => {

@@ -121,7 +121,7 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
     progress('channels come to their ends')
     if (!(await drainChannels(run, channels))) leave('some channels stay open')
     await readChannels(run).catch(error => {
-      if (!isBankRevoked(recorder)) throw error
+      if (!isBankRevoked(recorder) || !run.field.unrecovered.has('bank')) throw error
       leave(`the channels are not counted: ${unlessBug(error).message}`)
     })
   }

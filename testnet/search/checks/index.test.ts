@@ -353,6 +353,14 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
     ],
   ],
   [
+    'starts again',
+    'unless it was dismissed',
+    isOver => [
+      fault('revoke', isOver ? 'auditor' : 'bank'),
+      { type: 'life', node: 'bank', state: 'ends', code: 'bad_certificate' },
+    ],
+  ],
+  [
     'is for one start',
     'a permission that stays',
     mayRejoin => [{ type: 'store', node: 'v1', height: 0, stateRoot: '', content: '', check: 'sound', mayRejoin }],

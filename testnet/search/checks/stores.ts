@@ -36,15 +36,22 @@ const numbersOnce: Checker = run => {
 /** Why a process may refuse to start only if its store was damaged or replaced. */
 const storeCodes: readonly (string | undefined)[] = ['store_behind', 'conflict', 'bug', ...damageCodes]
 
+const dismisses: readonly string[] = ['revoke', 'remove', 'stealKey']
+
 /** I4: whoever ends or crashes with a store in good order starts again. */
 const startsAgain: Checker = run => {
   const inquiry = new Inquiry('I4', 'a process starts again after whatever ended it')
   const harmed = harmedIn(run)
+  const dismissed = [...eventsOf(run, 'fault')].flatMap(({ action, nodes }) =>
+    dismisses.includes(action) ? nodes : [],
+  )
   for (const { node, state, code } of eventsOf(run, 'life')) {
     if (state === 'starts') inquiry.checked += 1
     if (state === 'suspended' && !harmed.has(node)) inquiry.broken(`${node} lacks a vote that it has sent`)
     const isEnd = state === 'refuses' || state === 'ends'
-    if (isEnd && storeCodes.includes(code) && !harmed.has(node)) inquiry.broken(`${node} ${state}: ${code}`)
+    const isUnfounded =
+      code === 'bad_certificate' ? !dismissed.includes(node) : storeCodes.includes(code) && !harmed.has(node)
+    if (isEnd && isUnfounded) inquiry.broken(`${node} ${state}: ${code}`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'start'))
   return inquiry.finding()
