@@ -224,6 +224,19 @@ describe('news of members', () => {
     },
   )
 
+  it('has a wallet keep the tokens of a removed bank, and say why it begins nothing', async () => {
+    await world.scriptedAuditor()
+    const { till } = await world.till('kiosk')
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(2)
+    endMember(world.net, 'bank')
+    await until(() => till.home.members.hasEnded('bank', 'bank'))
+    await wallet.recover(true)
+    for (const act of [() => wallet.returnTokens(), () => wallet.pay(newspaper), () => wallet.withdraw(1)])
+      await expect(act()).rejects.toThrow('bank was removed')
+    expect(wallet.balance()).toMatchObject({ tokens: 2 })
+  })
+
   it('reaches a wallet that needs it over a link on which it takes three seconds', async () => {
     const { certificate } = await identify(world.net, 'auditor', 'late')
     admit(world.net, certificate)

@@ -167,9 +167,12 @@ export class Members {
   current(role: MemberRole, name: string, now: number): CertificateFacts {
     const current = this.validOf(this.named(role, name), now).at(-1)
     if (current) return current
-    throw new MupibError('certificate_dead', `the ${role} ${name} has no valid certificate`, {
+    const [why, wait] = this.hasEnded(role, name)
+      ? ['was removed', '']
+      : ['has no valid certificate', 'wait until it has a new one, or ']
+    throw new MupibError('certificate_dead', `the ${role} ${name} ${why}`, {
       field: 'certificate',
-      hint: `wait until it has a new one, or name another ${role} in config.json`,
+      hint: `${wait}name another ${role} in config.json`,
     })
   }
 }

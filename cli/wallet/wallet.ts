@@ -145,6 +145,7 @@ export class Wallet {
     checkUnexpired(this.home)
     const auditor = { role: 'auditor', name: this.home.own.auditor } as const
     const [vendor] = await Promise.all([this.#context.parties.offer(purchase.vendor, auditor), this.#checkStore()])
+    checkBankServes(this.home)
     const entry = await this.#payments.begin(purchase, vendor)
     const outcome = await this.#once(entry, () => this.#payments.askVendor(entry, true))
     // the vendor may have changed its prices
@@ -284,11 +285,12 @@ export class Wallet {
 
   /**
    * Returns free tokens to the bank: `count` of them, earliest pay-by date first; all by default. Throws
-   * `insufficient_tokens`, `store_behind` if the wallet's store is an old copy, and what asking the auditor about that throws.
+   * `insufficient_tokens`, `certificate_dead`, `store_behind` if the wallet's store is an old copy, and what asking the auditor about that throws.
    * @param isAnyway go on without the auditor's answer: it must not be able to hold back its users' money
    */
   async returnTokens(count?: number, isAnyway = false): Promise<readonly Outcome<ReturnEntry>[]> {
     checkUnexpired(this.home)
+    checkBankServes(this.home)
     const before = this.restoration?.restoredAt
     await this.#checkStore().catch(error => {
       // only the wallet's own finding counts
