@@ -162,6 +162,8 @@ test(
     // its bank tells it
     const { logFile } = openNetwork(dir).auditor
     await eventually(() => expect(fs.readFileSync(logFile, 'utf8')).toContain('revoked this key'), failureLimitMs)
+    const status = async () => (await mupib('--dir', dir, 'testnet', 'status', '--no-json')).output
+    await eventually(async () => expect(await status()).toMatch(/auditor +down .*revoked/), 10_000)
     await succeed('--dir', dir, 'testnet', 'down')
     await within('the runner ends', ended)
     const leftOut = async () => {

@@ -1,5 +1,6 @@
 // Reading the logs of a network's processes as one, once or as they grow: lines of all processes in the order of their times.
 import * as fs from 'node:fs'
+import { type ErrorCode, errorCodes } from '../../proto/errors.ts'
 import type { Actor } from './folders.ts'
 
 /** A line of a process's log. */
@@ -123,4 +124,17 @@ export async function readLogs(
   const watchers = actors.map(actor => fs.watch(actor.folder, read))
   await new Promise<void>(resolve => follow.addEventListener('abort', () => resolve(), { once: true }))
   for (const watcher of watchers) watcher.close()
+}
+
+// A program that refuses to start says why as {"error": {"code", "message", "hint"}} on its last line.
+export function errorInLog(
+  lines: readonly string[],
+): { code: ErrorCode; message: string; hint: string | undefined } | undefined {
+  for (const line of lines.toReversed()) {
+    const { error } = (fieldsOf(line) ?? {}) as { error?: { code?: unknown; message?: unknown; hint?: unknown } }
+    const code = errorCodes.find(known => known === error?.code)
+    if (code)
+      return { code, message: String(error?.message), hint: typeof error?.hint === 'string' ? error.hint : undefined }
+  }
+  return undefined
 }

@@ -4,10 +4,10 @@ import * as fs from 'node:fs'
 import type * as net from 'node:net'
 import { toMupibError } from '../../cli/shared/errors.ts'
 import { type RunInfo, readRunFile } from '../../cli/shared/run-file.ts'
-import { type ErrorCode, errorCodes, MupibError } from '../../proto/errors.ts'
+import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { clockArguments } from './clock/clock.ts'
 import type { Actor } from './folders.ts'
-import { fieldsOf, lastLogLines } from './logs.ts'
+import { errorInLog, lastLogLines } from './logs.ts'
 import { programFile, signalProcess } from './process-table.ts'
 
 export interface StartedProcess {
@@ -37,19 +37,6 @@ const ownedNetworks = new Set<string>()
 
 /** From now on, the network's processes that this one starts end with it, whatever ends it. */
 export const ownNetwork = (dir: string): void => void ownedNetworks.add(dir)
-
-// A program that refuses to start says why as {"error": {"code", "message", "hint"}} on its last line.
-export function errorInLog(
-  lines: readonly string[],
-): { code: ErrorCode; message: string; hint: string | undefined } | undefined {
-  for (const line of lines.toReversed()) {
-    const { error } = (fieldsOf(line) ?? {}) as { error?: { code?: unknown; message?: unknown; hint?: unknown } }
-    const code = errorCodes.find(known => known === error?.code)
-    if (code)
-      return { code, message: String(error?.message), hint: typeof error?.hint === 'string' ? error.hint : undefined }
-  }
-  return undefined
-}
 
 function startFailure(actor: Actor, reason: string, fallback: ErrorCode, lines: readonly string[]): MupibError {
   const told = errorInLog(lines)

@@ -6,6 +6,7 @@ import { faultsTolerated, leaderOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type ClockShift, clockShiftOf } from './clock/clock.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
+import { errorInLog, lastLogLines } from './logs.ts'
 import { listProcesses, type ProcessEntry, processesOf } from './process-table.ts'
 import type { LinkRule, LinkState } from './relay/rules.ts'
 
@@ -15,7 +16,7 @@ const answerLimitMs = 2_000
 /** One process; what follows `state` is the process's own word and there only while it answers. */
 export interface ActorStatus {
   readonly name: string
-  /** `dead`: no such process. `starting`: not ready yet. `paused`: stopped by a signal. `silent`: it runs but does not answer. */
+  /** `dead`: no such process; `reason` has its last error. `starting`: not ready yet. `paused`: stopped by a signal. `silent`: it runs but does not answer. */
   readonly state: string
   readonly pid?: number
   readonly http?: string
@@ -49,7 +50,10 @@ function runOf(actor: Actor): RunInfo | undefined {
 
 async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Promise<ActorStatus> {
   const entries = processesOf(actor, processes)
-  if (entries.length === 0) return { name: actor.name, state: 'dead' }
+  if (entries.length === 0) {
+    const error = errorInLog(lastLogLines(actor, 1))
+    return { name: actor.name, state: 'dead', ...(error && { reason: error.message }) }
+  }
   const run = runOf(actor)
   // a wrapper such as `timeout` has the same command line
   const entry = entries.find(({ pid }) => pid === run?.pid) ?? entries[0]!

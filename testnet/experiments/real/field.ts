@@ -20,10 +20,10 @@ import {
   stopNetwork,
 } from '../../network/control.ts'
 import { type Actor, actorNamed, type NetworkFiles } from '../../network/folders.ts'
-import { lastLogLines } from '../../network/logs.ts'
+import { errorInLog, lastLogLines } from '../../network/logs.ts'
 import { type RunningNetwork, startServices } from '../../network/network.ts'
 import { processesOf } from '../../network/process-table.ts'
-import { endText, errorInLog, type Launch, type StartedProcess } from '../../network/start-process.ts'
+import { endText, type Launch, type StartedProcess } from '../../network/start-process.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import { holdsWithin } from '../../shared/waiting.ts'
 import type { Recorder } from './recorder.ts'
