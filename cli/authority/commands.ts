@@ -78,6 +78,7 @@ function addMembership(authority: Command): void {
     .does(async (output, name: string, options: PlaceOptions) => {
       const { end } = await authorityModule()
       output.result(await end(asking(output, options), name), shown)
+      output.progress(`${name} is no member any more: have its operator stop it`)
     })
 }
 

@@ -119,12 +119,16 @@ function remoteBank(home: BankHome, base: string): BankOperations {
 }
 
 /** Does something with the bank in a directory. Throws what the operation throws. */
-export async function withBank<T>(output: Output, work: (operations: BankOperations) => Promise<T>): Promise<T> {
+export async function withBank<T>(
+  output: Output,
+  work: (operations: BankOperations) => Promise<T>,
+  advice = '',
+): Promise<T> {
   const running = runningService(output.dir, 'bank')
   const home = openBankHome(output.dir)
   if (running) return work(remoteBank(home, running.http))
   const { Bank } = await import('./bank.ts')
-  output.progress('no bank runs: this command opens its store and waits for the validators')
+  output.progress(`no bank runs: this command opens its store and waits for the validators${advice}`)
   const checks = new CertificateChecks(home.roots, home.members)
   const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks), isForCommand: true })
   try {
@@ -140,7 +144,7 @@ export async function withBooks<T>(
   { offline }: { readonly offline?: boolean },
   work: (operations: BooksOperations) => Promise<T>,
 ): Promise<T> {
-  if (!offline || runningService(output.dir, 'bank')) return withBank(output, work)
+  if (!offline || runningService(output.dir, 'bank')) return withBank(output, work, '; --offline does without them')
   const { Books, withStore } = await import('./books.ts')
   return withStore(openBankHome(output.dir), context => {
     if (context.tokens.isRecovering()) output.progress('this store is an old copy whose recovery has not finished')

@@ -43,7 +43,10 @@ function reasonToStop(home: ActorHome, record: Membership | Revocation, isServin
   }
   // a removed auditor can pay nobody, and its operator can read its books only while it runs
   if (record.action !== 'end' || record.name !== name || (role === 'auditor' && isServing)) return undefined
-  const hint = role === 'bank' ? 'its books remain: mupib bank accounts --offline' : 'a member never returns'
+  const hint =
+    role === 'bank'
+      ? 'see "A bank joins or leaves" in docs/operators.md for last statements and payouts'
+      : 'a member never returns'
   return new MupibError('bad_certificate', `the authority has removed ${name}`, { hint })
 }
 
