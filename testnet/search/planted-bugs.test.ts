@@ -73,7 +73,7 @@ test.for<Case>([
   {
     bug: 'former-key-charged',
     finding: /a theft has changed the money of/,
-    faults: [{ stealKey: { member: 'bank' } }],
+    faults: [{ stealKey: { member: 'bank', tricks: ['channel'] } }],
     load: { rate: 5 },
   },
   {
