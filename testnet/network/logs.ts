@@ -58,7 +58,7 @@ function logReader({ name, logFile }: Actor): () => LogLine[] {
 type Fields = Readonly<Record<string, unknown>>
 
 /** Undefined of a line that is none of ours, such as a stack trace. */
-export function fieldsOf(text: string): Fields | undefined {
+function fieldsOf(text: string): Fields | undefined {
   try {
     const fields: unknown = JSON.parse(text)
     return typeof fields === 'object' && fields !== null ? (fields as Fields) : undefined
