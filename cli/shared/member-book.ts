@@ -11,7 +11,7 @@ import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecord, type Membership, type Revocation, recordKinds, type SignedRecord } from '../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/client-messages.ts'
-import { certificatesFor, type Members } from './members.ts'
+import type { Members } from './members.ts'
 import { numberAt, put, putNumber } from './rows.ts'
 import { actorKey, actorPrefixes, actorRange } from './store-keys.ts'
 
@@ -101,8 +101,7 @@ export class MemberBook {
     membership: { number: 0, digest: zeroDigest },
     revocation: { number: 0, digest: zeroDigest },
   }
-  /** Numbers of the records that have revoked a certificate, and of those that have ended a member, by its name. */
-  readonly #revocations = new Map<Digest, number>()
+  /** Numbers of the records that have ended members, by name. */
   readonly #ends = new Map<string, number>()
   #height = 0
   #writtenHeight = 0
@@ -128,7 +127,6 @@ export class MemberBook {
     this.members.apply(record, answer && decodeHeader(answer.header).time)
     this.#heads[record.kind] = { number: record.number, digest }
     if (record.kind === 'membership' && record.action === 'end') this.#ends.set(record.name, record.number)
-    if (record.kind === 'revocation') this.#revocations.set(record.certificate, record.number)
   }
 
   head(kind: AuthorityKind): AuthorityHead {
@@ -182,8 +180,7 @@ export class MemberBook {
   dismissalOf(certificate: Digest): DecidedRecord | undefined {
     const member = this.members.ofCertificate(certificate)
     if (!member) return undefined
-    const ofKey = certificatesFor(member, this.members.certificate(certificate)!.publicKey)
-    const [revocation] = ofKey.flatMap(({ fingerprint }) => this.#revocations.get(fingerprint) ?? [])
+    const revocation = this.members.revocationOf(certificate)
     const number = revocation ?? this.#ends.get(member.name)
     if (number === undefined) return undefined
     return decodeRow(this.#database.get(rowKey(revocation ? 'revocation' : 'membership', number))!)

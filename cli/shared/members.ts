@@ -29,7 +29,8 @@ export class Members {
   readonly #members = new Map<string, Member>()
   readonly #names = new Map<Digest, string>()
   readonly #admitted = new Map<Digest, Uint8Array>()
-  readonly #revoked = new Set<Digest>()
+  /** With the numbers of their revocations. */
+  readonly #revoked = new Map<Digest, number>()
 
   constructor({ members }: { readonly members: readonly Omit<GenesisMember, 'certificateDer' | 'peerId'>[] }) {
     for (const { name, role, tokenValue, certificate } of members)
@@ -44,7 +45,7 @@ export class Members {
   /** Applies a record that the ledger has decided, at this time if that is known. Repeating it changes nothing. */
   apply(record: Membership | Revocation, time?: number): void {
     if (record.kind === 'revocation') {
-      this.#revoked.add(record.certificate)
+      this.#revoked.set(record.certificate, record.number)
       return
     }
     const { name, role, tokenValue, certificate, certificateDer } = record
@@ -121,9 +122,13 @@ export class Members {
 
   /** Returns whether the certificate, or another of its member for the same key, was revoked. */
   isRevoked(fingerprint: Digest): boolean {
-    return (
-      this.#revoked.has(fingerprint) || this.#ofSameKey(fingerprint).some(other => this.#revoked.has(other.fingerprint))
-    )
+    return this.revocationOf(fingerprint) !== undefined
+  }
+
+  /** Returns the number of a record by which it was. */
+  revocationOf(fingerprint: Digest): number | undefined {
+    const revoked = this.#ofSameKey(fingerprint).find(other => this.#revoked.has(other.fingerprint))
+    return this.#revoked.get(revoked?.fingerprint ?? fingerprint)
   }
 
   #ofSameKey(fingerprint: Digest): CertificateFacts[] {
