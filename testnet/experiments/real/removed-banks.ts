@@ -2,11 +2,9 @@
 import { type AuditPage, type SettledRow, wholeAudit } from '../../../cli/auditor/audit.ts'
 import type { FrozenTransfer } from '../../../cli/auditor/frozen-transfers.ts'
 import type { WoundUp } from '../../../cli/auditor/winding-up.ts'
-import { AccountStore } from '../../../cli/bank/account-store.ts'
+import { withStore } from '../../../cli/bank/books.ts'
 import { openBankHome } from '../../../cli/bank/home.ts'
 import { writeLastStatement } from '../../../cli/bank/last-statement.ts'
-import { openLevelDatabase } from '../../../node/storage/level-database.ts'
-import { bytesOfHex } from '../../../proto/bytes.ts'
 import { type Market, type Operator, statementAt } from '../../load/market.ts'
 import type { MoneySeen } from '../history.ts'
 import { lastStatementIn, type Manifest } from '../manifest.ts'
@@ -32,18 +30,13 @@ export async function readRemovedBank(field: Field, manifest: Manifest): Promise
   if (!removed) return undefined
   const when = lastStatementIn(manifest)
   await (when === 'late' ? handOverLastStatements(field, removed.name) : field.stop(removed.name))
-  const { name, store, network } = openBankHome(removed.folder)
-  const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network), createIfMissing: false })
-  try {
-    const accounts = new AccountStore(database)
+  return withStore(openBankHome(removed.folder), async ({ accounts }) => {
     const paid = new Set<string>()
     for (const payer of field.files.names.auditors.flatMap(auditor => accounts.accountNamed('auditor', auditor) ?? []))
       for (const { signed } of await accounts.transfersOf(payer, undefined, Number.POSITIVE_INFINITY))
         if (signed.statement.amount > 0n) paid.add(signed.statement.payload)
-    return { name, paid, hasLastStatement: when !== undefined }
-  } finally {
-    await database.close()
-  }
+    return { name: removed.name, paid, hasLastStatement: when !== undefined }
+  })
 }
 
 /** Has an operator pay a frozen transfer, or confirm it if the removed bank has paid it and no statement says so. */
