@@ -57,7 +57,9 @@ function addRevoke(authority: Command): void {
     )
     .does(async (output, certificate: string, options: PlaceOptions & { reason: string }) => {
       const { revoke } = await authorityModule()
-      output.result(await revoke(asking(output, options), certificate, options.reason), shown)
+      const revoked = await revoke(asking(output, options), certificate, options.reason)
+      output.result(revoked, shown)
+      output.progress(`if ${revoked.name} still runs with this key, have its operator stop it`)
     })
 }
 

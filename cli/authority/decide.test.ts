@@ -501,3 +501,11 @@ it('says how to replace a damaged record of its register, and that works', async
   fs.rmSync(file)
   await revoke(asking, 'bank', 'stolen')
 })
+
+it('says that an end or a revocation has happened already', async () => {
+  const { asking } = await start()
+  await end(asking, 'auditor')
+  await expect(end(asking, 'auditor')).rejects.toThrow('auditor has ended already')
+  await revoke(asking, 'bank', 'stolen')
+  await expect(revoke(asking, 'bank', 'stolen')).rejects.toThrow('is revoked already')
+})

@@ -6,6 +6,7 @@ import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
 import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
+import type { Refusal } from '../../proto/verdict.ts'
 import { lostRecord } from '../shared/decided-records.ts'
 import { authorityKinds } from '../shared/member-book.ts'
 import { connectedValidators, reachLedger } from '../shared/reach-ledger.ts'
@@ -189,19 +190,21 @@ async function finishLeft(
   }
 }
 
+/** Says what a refusal means. The command has found the member of an end, so the ledger can only lack it as a present one. */
+function reasonFor(record: AuthorityRecord, refusal: Refusal): string {
+  if (record.kind === 'revocation' && refusal === 'already_known') return 'this certificate is revoked already'
+  if (record.kind === 'membership' && record.action === 'end' && refusal === 'not_found')
+    return `${record.name} has ended already`
+  return refusal.replaceAll('_', ' ')
+}
+
 function keepDecision(home: AuthorityHome, kept: KeptRecord, answer: VerifiedAnswer): Decision {
   const { record, digest } = kept.signed
   const { refusal } = answer.verdict
   if (refusal !== undefined) {
     dropPending(home, kept)
-    throw new MupibError(
-      refusal,
-      `the ledger refused ${record.kind} ${record.number}: ${refusal.replaceAll('_', ' ')}`,
-      {
-        refused: true,
-        height: answer.height,
-      },
-    )
+    const message = `the ledger refused ${record.kind} ${record.number}: ${reasonFor(record, refusal)}`
+    throw new MupibError(refusal, message, { refused: true, height: answer.height })
   }
   const proofFile = keepDecided(home, kept, proofToJson(createProof(answer.answer, home.network)))
   const { height, time } = answer
