@@ -133,7 +133,11 @@ it('recovers only once every bank has told whom it has paid', async () => {
 
 it('does not recover without its own bank', async () => {
   hideBank()
-  await expect(world.restartAuditor(wipe, true, ['bank'])).rejects.toMatchObject({ hint: 'start the bank first' })
+  await expect(world.restartAuditor(wipe, true)).rejects.toMatchObject({ hint: 'start the bank first' })
+})
+
+it('refuses to leave out its own bank', async () => {
+  await expect(world.restartAuditor(wipe, true, ['bank'])).rejects.toMatchObject({ code: 'usage' })
 })
 
 it('does not pay again what a bank that is away has paid under a revoked key', async () => {

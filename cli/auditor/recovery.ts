@@ -53,7 +53,7 @@ const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
 
 /**
  * Takes up the own blocks and transfers that the store lacks. Throws if a bank does not answer, unless it has ended or is
- * named in `without`. The auditor's own bank must always answer.
+ * named in `without`; and `usage` if that names the auditor's own bank, which must always answer.
  */
 export async function takeUpLost(
   context: Context,
@@ -63,6 +63,10 @@ export async function takeUpLost(
 ): Promise<void> {
   const { store, money, home } = context
   for (const bank of without) home.members.named('bank', bank)
+  if (without.includes(home.own.bank))
+    throw new MupibError('usage', `${home.own.bank} is this auditor's own bank, and cannot be left out`, {
+      hint: 'start it, or name another bank in config.json',
+    })
   // the auditor may have had its account elsewhere before
   const banks = home.members.all('bank').map(({ name }) => name)
   const isLeftOut = (bank: string): boolean =>

@@ -1,4 +1,7 @@
 // Bringing a process back whatever was done to it: continued, started, and where its store is damaged or lacks votes, emptied and let rejoin.
+
+import { join } from 'node:path'
+import { readConfig } from '../../../cli/shared/files.ts'
 import { againMs, unlessBug } from '../../load/shopper.ts'
 import { openAccounts } from '../../network/accounts.ts'
 import { pause } from '../../shared/waiting.ts'
@@ -93,7 +96,10 @@ async function recover(
 ): Promise<string | undefined> {
   if (field.robbed.has(name)) return 'its key is stolen'
   progress(`${name} has an old store: it recovers`)
-  field.launchAs(name, { options: ['--recover', ...without.flatMap(bank => ['--without', bank])] })
+  // an auditor may be back at the bank that it had left
+  const own = readConfig(join(field.actor(name).folder, 'config.json')).raw('bank')
+  const others = without.filter(bank => bank !== own)
+  field.launchAs(name, { options: ['--recover', ...others.flatMap(bank => ['--without', bank])] })
   const refusal = await field.start(name)
   field.launchAs(name, undefined)
   if (!refusal) field.unrecovered.delete(name)
