@@ -22,6 +22,14 @@ test('a line has its time, process, event and details, and is JSON with the name
   expect(JSON.parse(logLineJson({ process: 'v2', text: 'no JSON' }))).toEqual({ process: 'v2', text: 'no JSON' })
 })
 
+test('a line has its digests shortened, and its reasons in full', () => {
+  const message = 'the authority has revoked this key of bank, so it cannot go on'
+  const text = JSON.stringify({ record: 'ab'.repeat(32), message, error: { message } })
+  expect(logLineText({ process: 'bank', text })).toContain(
+    `record=abababababab…  message=${message}  error={"message":"${message}"}`,
+  )
+})
+
 test.each([
   [0, ''],
   [2, 'bc'],

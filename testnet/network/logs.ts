@@ -87,9 +87,10 @@ export function inOrder(lines: readonly LogLine[]): LogLine[] {
 
 const levelNames: Readonly<Record<string, string>> = { 40: 'WARNING ', 50: 'ERROR ', 60: 'FATAL ' }
 
+/** Shortens digests and lists, but no words: they say what went wrong, and what to do. */
 const valueText = (value: unknown): string => {
   const text = typeof value === 'string' ? value : JSON.stringify(value)
-  return text.length > 48 ? `${text.slice(0, 12)}…` : text
+  return text.length > 48 && !text.includes(' ') ? `${text.slice(0, 12)}…` : text
 }
 
 /** A line for people: time of day, process, what happened, and its details. */
