@@ -86,5 +86,5 @@ function checkTip(tip: StoredBlock, genesis: Genesis, network: Digest): void {
 
 const damaged = (what: string): MupibError =>
   new MupibError('store_corrupt', `the store is damaged: ${what}`, {
-    hint: 'remove the store and let the node fetch the chain again, then: mupib node rejoin',
+    hint: 'remove the store and let the node fetch the chain again, then: mupib node rejoin --config FILE',
   })

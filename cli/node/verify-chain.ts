@@ -28,7 +28,7 @@ export interface ChainReport {
 
 function damaged(where: string, what: string): never {
   throw new MupibError('store_corrupt', `the store is damaged: ${where}: ${what}`, {
-    hint: 'restore the store, or remove it, let the node catch up, and run "mupib node rejoin"',
+    hint: 'restore the store, or remove it, let the node catch up, and run "mupib node rejoin --config FILE"',
   })
 }
 

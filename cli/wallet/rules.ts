@@ -238,7 +238,7 @@ function shortOf(
   ] as const
   const [held, why] = others.find(([tokens]) => tokens > 0) ?? []
   return new MupibError('insufficient_tokens', `${count} tokens are needed and ${fit} are free`, {
-    hint: why ? `${held} tokens ${why}` : 'mupib user withdraw gets more',
+    hint: why ? `${held} tokens ${why}` : 'mupib user withdraw --count N gets more',
     unchecked,
     pledged,
   })

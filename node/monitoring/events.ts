@@ -107,7 +107,7 @@ export function eventOf(effect: Effect, nameOf: (validator: number) => string): 
     case 'suspended':
       return logEvent(
         'error',
-        'others hold votes of this key that the store lacks: it was wiped or is an old copy; follows without voting until `mupib node rejoin`',
+        'others hold votes of this key that the store lacks: it was wiped or is an old copy; follows without voting until `mupib node rejoin --config FILE`',
         { type: 'suspended', view: event.view },
       )
     case 'outcomeDiffers': {

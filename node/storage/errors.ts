@@ -3,7 +3,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 const corruptHint =
-  'Nothing was changed. A validator: move the store away, let it catch up, and run `mupib node rejoin`. Anybody else: bring back the newest backup. See "A store is damaged" in docs/operators.md.'
+  'Nothing was changed. A validator: move the store away, let it catch up, and run `mupib node rejoin --config FILE`. Anybody else: bring back the newest backup. See "A store is damaged" in docs/operators.md.'
 
 /** Stored bytes are not what was written, or a page or row is missing. They are never returned. */
 export class CorruptionError extends MupibError {
