@@ -34,7 +34,7 @@ export async function build() {
   const ownSources = {
     name: 'own-sources',
     setup: ({ onLoad }) =>
-      onLoad({ filter: /\.[jt]s$/ }, ({ path: file }) => {
+      onLoad({ filter: /\.([jt]s|json)$/ }, ({ path: file }) => {
         if (!isOwnSource(file)) return undefined
         // files beside a source are looked for where the source is
         const contents = read(file).replaceAll('import.meta.url', JSON.stringify(pathToFileURL(file).href))
