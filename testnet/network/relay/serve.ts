@@ -6,8 +6,8 @@ import { besideFile, readConfig } from '../../../cli/shared/files.ts'
 import { runService } from '../../../cli/shared/server.ts'
 import { readPeers } from '../../../node/config.ts'
 import { checkSource } from '../../../node/monitoring/http-server.ts'
+import { systemRandom } from '../../../node/p2p/backoff.ts'
 import { isName } from '../../../proto/records.ts'
-import { SeededRandom } from '../../shared/random.ts'
 import { writeJson } from '../folders.ts'
 import { readLinkPorts } from '../ports.ts'
 import { Relay } from './relay.ts'
@@ -119,12 +119,12 @@ function createControl(relay: Relay): FastifyInstance {
 /** Runs the relay of a network until SIGINT or SIGTERM. Throws why it could not start or go on. */
 export async function serveRelay(folder: string, progress: (line: string) => void): Promise<void> {
   const home = openRelayHome(folder)
-  const random = new SeededRandom(1)
   const relay = await Relay.start({
     validators: home.validators,
     ports: readLinkPorts(home.portsFile),
     addressOf: validator => addressIn(home.peersFile, validator),
-    random: () => random.fraction(),
+    // in a simulated world, this follows from the seed
+    random: systemRandom,
   })
   try {
     writeJson(home.portsFile, relay.ports())
