@@ -227,7 +227,7 @@ export type Seen =
   | { readonly type: 'flooded'; readonly record: string; readonly user: string; readonly number: number }
   /** What a client was given for a record, under a certificate that it verified. */
   | { readonly type: 'acknowledged'; readonly client: string; readonly record: string; readonly answer: string }
-  /** A till or an auditor that died is about to start again: so many payments of users were looked up in its store, and this is not there. */
+  /** A till, an auditor or a bank that died is about to start again: so many payments of users were looked up in its store, and this is not there. */
   | { readonly type: 'promised'; readonly node: string; readonly payments: number; readonly lacking: readonly string[] }
   | { readonly type: 'money'; readonly money: MoneySeen }
   /** The bank kept what was left of a publication. Auditors have so long after its expiry to redeem what was spent. */

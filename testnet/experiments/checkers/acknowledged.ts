@@ -1,5 +1,5 @@
 // I3: every verdict that some client was given is read back, unchanged, from every sound node at the end. What a till or an auditor told a
-// user is on its disk whenever it dies.
+// user is on its disk whenever it dies. So are the transfers that a bank has confirmed, as far as auditors can be asked.
 
 import { groupBy } from '../../shared/lists.ts'
 import type { Checker } from '../history.ts'

@@ -1,8 +1,11 @@
-// What others hold of a party's word has to be on its disk. This looks at the store of a till or an auditor that has died, before it starts
+// What others hold of a party's word has to be on its disk. This looks at the store of a party that has died, before it starts
 // again: later it might make good what it had lost, and nobody would notice.
 import * as path from 'node:path'
+import type { AuditPage } from '../../../cli/auditor/audit.ts'
 import { PaymentStore } from '../../../cli/auditor/payment-store.ts'
+import { AccountStore } from '../../../cli/bank/account-store.ts'
 import { ChannelStore } from '../../../cli/channel/store.ts'
+import { atMost } from '../../../cli/shared/timers.ts'
 import { VendorStore } from '../../../cli/vendor/store.ts'
 import type { PaymentEntry } from '../../../cli/wallet/entries.ts'
 import type { Database } from '../../../node/storage/database.ts'
@@ -10,6 +13,7 @@ import { openLevelDatabase } from '../../../node/storage/level-database.ts'
 import { bytesEqual, bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
+import { unlessBug } from '../../load/shopper.ts'
 import { liedAboutIn } from '../checkers/inquiry.ts'
 import { unitsOf } from './channel-load.ts'
 import type { RealRun } from './engine.ts'
@@ -71,15 +75,49 @@ async function lackingUnits(run: RealRun, folder: string, network: string): Prom
   return lacking ?? []
 }
 
-/** Holds the store of a process that does not run against what users were told. */
+/** How long a bank's start waits for auditors to be asked, in milliseconds. One that has its own troubles is left out. */
+const askingMs = 100
+
+/** Returns the transfers that a bank has confirmed, from the first page of each auditor's books. */
+async function confirmedBy({ field, market, manifest }: RealRun, bank: string) {
+  // otherwise "paid" may be a thief's word, or an operator's ruling
+  if (manifest.faults.some(({ action }) => action === 'stealKey') || field.removed.has(bank)) return []
+  const asked = [...market.auditors].map(async ([auditor, call]) => {
+    const page = await atMost(askingMs, call<AuditPage>('POST', '/audit', { of: 'settlements' }).catch(unlessBug))
+    // a recovery presumes some transfers to be paid
+    if (!page || page instanceof MupibError || field.replaced.has(auditor)) return []
+    const paid = page.settlements!.filter(row => row.bank === bank && row.state === 'paid')
+    return paid.map(({ payload }) => ({ auditor, payload }))
+  })
+  return (await Promise.all(asked)).flat()
+}
+
+/** Auditors repeat what a bank has lost, so the books at the end would not show it. */
+async function readTransfers(run: RealRun, bank: string, network: string): Promise<void> {
+  const confirmed = await confirmedBy(run, bank)
+  if (confirmed.length === 0) return
+  const lacking = await reading(run.field.storeOf(bank), network, database => {
+    const accounts = new AccountStore(database)
+    return confirmed.flatMap(({ auditor, payload }) => {
+      const payer = accounts.accountNamed('auditor', auditor)
+      return payer && accounts.transfer(payer, payload)
+        ? []
+        : [`the transfer for payment ${payload}, which it had confirmed`]
+    })
+  })
+  if (lacking) run.recorder.see({ type: 'promised', node: bank, payments: confirmed.length, lacking })
+}
+
+/** Holds the store of a process that does not run against what users and auditors were told. */
 export async function readPromises(run: RealRun, name: string): Promise<void> {
   const { field, purchases, recorder } = run
   const { kind, folder } = field.actor(name)
-  if (kind !== 'vendor' && kind !== 'auditor') return
   const wallets = purchases.honest
   const [first] = wallets
   if (!first) return
   const { network } = first.home
+  if (kind === 'bank') return readTransfers(run, name, network)
+  if (kind !== 'vendor' && kind !== 'auditor') return
   const payments = (await Promise.all(wallets.map(shopper => shopper.payments()))).flat()
   const liedAbout = liedAboutIn(recorder)
   const own = payments
