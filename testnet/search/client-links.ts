@@ -1,6 +1,7 @@
 // Faults between clients of the ledger and some of the validators. Other faults hit all links of a client alike, and are
 // over before most of its timeouts.
 import { Random } from '../../consensus/random.ts'
+import { faultsTolerated } from '../../proto/chain.ts'
 import type { Action, Fault, Manifest } from '../experiments/manifest.ts'
 import { validatorNames } from '../network/folders.ts'
 import { isSlowRun, once } from './twists.ts'
@@ -54,6 +55,35 @@ export function withClientLinks(seed: number, manifest: Manifest): Manifest {
     { at: random.below(mixedMs), lasts: 60, every: undefined, action: 'kill', nodes: [random.pick(clients)] },
   ]
   return { ...manifest, phases: longer, faults: [...faults, ...links, ...more] }
+}
+
+/** From this seed on, schedules have `withOvertakenAnswers` in place of all drawn faults. */
+export const overtakenAnswersFrom = 4_500_000
+
+/**
+ * Time and again, some validators suddenly answer a client late, and then it is stopped or killed. It asks others about
+ * each record, so it ends with answers to later records and none to earlier ones.
+ */
+export function withOvertakenAnswers(seed: number, plain: Manifest): Manifest {
+  if (isSlowRun(plain)) return plain
+  const random = new Random(seed).fork(101)
+  const { network, load, phases } = plain
+  const nodes = [seed % 2 === 0 ? 'bank' : 'auditor']
+  const [rounds, roundMs, lateMs] = [3, 2_000, 4_000]
+  const faults = Array.from({ length: rounds }, (_, round): Fault[] => {
+    const at = round * roundMs
+    const peers = random.shuffle(validatorNames(network.validators)).slice(0, faultsTolerated(network.validators) + 1)
+    const stop: Action = { action: 'restart', nodes, rolling: false }
+    const end = random.pick<Action>([stop, stop, { action: 'powerLoss', nodes }, { action: 'killAtBoundary', nodes }])
+    const lasts = random.between(200, 600)
+    return [
+      { ...once, at, lasts, action: 'slowCalls', nodes, peers, by: lateMs },
+      { ...once, at: at + lasts, lasts: 60, ...end },
+    ]
+  }).flat()
+  // many small orders and blocks, so that several records are open at once
+  const busy = { users: 6, rate: 15, stock: 100, probes: 0.5, blockSize: 2 }
+  return { ...plain, load: { ...load, ...busy }, phases: { ...phases, faults: rounds * roundMs }, faults }
 }
 
 /** From this seed on, schedules have `withFeignedLag` in place of all drawn faults. */

@@ -5,7 +5,13 @@ import { faultsTolerated } from '../../proto/chain.ts'
 import { type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
 import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
 import { validatorNames } from '../network/folders.ts'
-import { feignedLagFrom, withClientLinks, withFeignedLag } from './client-links.ts'
+import {
+  feignedLagFrom,
+  overtakenAnswersFrom,
+  withClientLinks,
+  withFeignedLag,
+  withOvertakenAnswers,
+} from './client-links.ts'
 import { withOtherLoad } from './loads.ts'
 import { inSlowMotion, slowMotionFrom } from './slow-motion.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
@@ -103,6 +109,7 @@ export function drawExperiment(seed: number): Manifest {
   if (seed >= spentBudgetsFrom) return withSpentBudgets(seed, manifest)
   if (seed >= banksLeftFrom) return withBankLeft(seed, manifest)
   if (seed >= keyAndStoreFrom) return withKeyAndStoreLost(seed, manifest)
+  if (seed >= overtakenAnswersFrom) return withOvertakenAnswers(seed, manifest)
   const faults = [...manifest.faults, ...drawMembers(new Random(seed).fork(79), manifest)]
   return withOtherLoad(seed, withClientLinks(seed, withTwists(seed, { ...manifest, faults })))
 }
