@@ -77,10 +77,20 @@ export const bankBugs: readonly PlantedBug[] = [
   bugInDeath(
     'transfer-not-written',
     'the bank says that it has paid before that is on its disk',
+    // the next booking still waits for the write, or the books would break without any crash
     change(
       'cli/bank/transfers.ts',
-      '    await context.write(draft.operations)\n',
-      '    const stored = context.write(draft.operations)\n    if (!BUG) await stored\n',
+      '  return context.books.run(async () => {',
+      '  return new Promise((reply, fail) => context.books.run(async () => {',
+    ),
+    change(
+      'cli/bank/transfers.ts',
+      '    await context.write(draft.operations)\n    return { results, balance: draft.balanceOf(own) }\n  })',
+      `    const paid = { results, balance: draft.balanceOf(own) }
+    if (draft.operations.length > 0 && BUG) reply(paid)
+    await context.write(draft.operations)
+    return paid
+  }).then(reply, fail))`,
     ),
   ),
   bug(
@@ -116,9 +126,9 @@ export const bankBugs: readonly PlantedBug[] = [
     'former-key-charged',
     'a thief’s channel from a former or revoked key is charged to its owner',
     change(
-      'cli/bank/doubted-channels.ts',
-      "clientKeyOf(context, file) === 'present'",
-      "clientKeyOf(context, file) === 'present' || BUG",
+      'cli/bank/channels.ts',
+      'if (!isOwed(this.#context, file) ||',
+      'if ((!isOwed(this.#context, file) && !BUG) ||',
     ),
   ),
   bug(

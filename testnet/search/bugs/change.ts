@@ -10,7 +10,7 @@ export interface PlantedBug {
    * evaluates it is where the bug would make a difference.
    */
   readonly patches: readonly Patch[]
-  /** It shows only if one of these dies, or loses its store: a party of the program that has the bug. */
+  /** It is tried only if one of these dies, or loses its store: a party of the program that has the bug. */
   readonly needs?: { readonly fault: 'death' | 'loss'; readonly of: RegExp }
 }
 

@@ -180,12 +180,8 @@ export const formerBugs: readonly PlantedBug[] = [
   ),
   bug(
     'full-queue-not-sent-first',
-    'a payment joins a queue that has reached W already',
-    change(
-      'cli/auditor/rules.ts',
-      'if (state.queue.length > 0 && isFull) return undefined',
-      'if (state.queue.length > 0 && isFull && !BUG) return undefined',
-    ),
+    'a payment joins a queue that fills a record already',
+    change('cli/auditor/rules.ts', '|| !fitsRecord(state, open)', '|| (!fitsRecord(state, open) && !BUG)'),
   ),
   bug(
     'answers-stored-with-gap',

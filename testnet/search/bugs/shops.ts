@@ -108,7 +108,7 @@ export const shopBugs: readonly PlantedBug[] = [
     change(
       till,
       '      await this.#persist(this.store.putStatus(sale))\n',
-      '      if (!BUG) await this.#persist(this.store.putStatus(sale))\n',
+      '      { const stored = this.#persist(this.store.putStatus(sale)); if (!BUG) await stored }\n',
     ),
   ),
   bug(
