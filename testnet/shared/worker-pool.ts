@@ -51,12 +51,12 @@ export interface CoreWork<Order, Answer> {
 export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Order, Answer>): Promise<void> {
   const { jobs = os.availableParallelism(), signal } = work
   let given = 0
-  const serve = (worker: ChildProcess): Promise<void> =>
+  const serve = (worker: ChildProcess, first: Order): Promise<void> =>
     new Promise((resolve, reject) => {
       let number = -1
       let order: Order | undefined
-      const give = (): void => {
-        order = work.next()
+      const give = (next: Order | undefined): void => {
+        order = next
         if (order === undefined) resolve()
         else {
           number = given++
@@ -66,7 +66,7 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
       worker.on('message', (answer: Answer) => {
         try {
           work.onAnswer(answer, number)
-          give()
+          give(work.next())
         } catch (error) {
           reject(error)
         }
@@ -80,12 +80,13 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
         reject(signal?.aborted ? signal.reason : failure)
       })
       worker.once('error', reject)
-      give()
+      give(first)
     })
   signal?.throwIfAborted()
-  const workers = Array.from({ length: jobs }, () => startWorker(file))
+  const firstOrders = Array.from({ length: jobs }, () => work.next()).filter(order => order !== undefined)
+  const workers = firstOrders.map(() => startWorker(file))
   try {
-    const served = Promise.all(workers.map(serve))
+    const served = Promise.all(workers.map((worker, at) => serve(worker, firstOrders[at]!)))
     await (signal ? unlessAborted(signal, served) : served)
   } finally {
     for (const worker of workers) {
@@ -106,7 +107,6 @@ export async function runOnCores<Order, Answer>(
   let next = 0
   let done = 0
   await streamOnCores<Order, Answer>(file, {
-    jobs: Math.min(os.availableParallelism(), orders.length),
     signal,
     next: () => orders[next++],
     onAnswer: (answer, number) => {
