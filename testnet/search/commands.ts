@@ -6,10 +6,10 @@ import { outputFile } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
 import { checkOptions } from './options.ts'
-import type { SearchOptions } from './run.ts'
+import type { SearchOptions, SeedRange } from './run.ts'
 import type { Search } from './seeds.ts'
 
-function parseSeeds(text: string): SearchOptions['seeds'] {
+function parseSeeds(text: string): SeedRange {
   const [from, to = from] = /^\d{1,15}(-\d{1,15})?$/.test(text) ? text.split('-').map(Number) : []
   if (from === undefined || to! < from) throw new InvalidArgumentError('A seed such as 17, or a range such as 1-1000.')
   return { from, to: to! }
@@ -37,20 +37,26 @@ export function addSearchCommands(program: Command): void {
     .option('--scenario <file>', 'run a stored schedule again')
     .examples(
       'mupib search consensus --seeds 17 --trace',
-      'mupib search consensus --twins',
+      'mupib search consensus --twins --seeds 0-65535',
       'mupib search consensus --bug notarize-twice --shrink',
     )
   addSearch(search, 'system', 'whole networks with bank, auditors, vendors and users: seconds for each')
     .option(
+      '--timings <n>',
+      'run each schedule so many times, with other delays of packets and disks',
+      wholeNumber(1, 10_000),
+    )
+    .option(
       '--tries <n>',
-      'with --bugs: give a bug up after so many schedules in which it made a difference',
+      'with --bugs: give a bug up after so many timings of its known schedule, or --seeds in which it made a difference',
       wholeNumber(1),
       10,
     )
     .examples(
       'mupib search system --seeds 1-200',
       'mupib search system --seeds 17 --trace | grep auditor',
-      'mupib search system --bugs duplicate-accepted --seeds 101',
+      'mupib search system --seeds 17 --timings 20',
+      'mupib search system --bugs duplicate-accepted',
     )
 }
 
@@ -58,8 +64,10 @@ function addSearch(search: Command, of: Search['of'], description: string): Comm
   return search
     .command(of)
     .description(description)
-    .addOption(
-      new Option('--seeds <from-to>', 'what to run').argParser(parseSeeds).default({ from: 1, to: 1_000 }, '1-1000'),
+    .option(
+      '--seeds <from-to>',
+      'what to run (default: 1-1000; no end with --minutes; with --bugs, enough to find them all)',
+      parseSeeds,
     )
     .option('--minutes <n>', 'begin no schedule after that', wholeNumber(1))
     .option('--keep-going', 'go on after a failure, and list all of them')

@@ -11,9 +11,10 @@ const wishes: readonly Name[] = ['validators', 'adversary', 'byzantine']
 /** Modes of a search, each with the options that it has no use for. */
 const modes: readonly (readonly [Name, readonly Name[]])[] = [
   ['scenario', [...wishes, 'twins', 'seeds', 'minutes', 'keepGoing', 'bug', 'bugs', 'shrink']],
-  ['bugs', ['bug', 'keepGoing', 'shrink', 'trace']],
+  ['bugs', ['bug', 'keepGoing', 'shrink', 'trace', 'timings']],
   ['twins', wishes],
   ['shrink', ['trace']],
+  ['timings', ['trace']],
 ]
 
 /** Options that have a use in one mode only. */
@@ -31,6 +32,10 @@ function refuse(message: string, hint: string): never {
   throw new MupibError('usage', message, { hint })
 }
 
+/** Returns whether the options name one run, and not a search through many. */
+export const isSingle = ({ scenario, seeds, timings = 1, shrink }: SearchOptions): boolean =>
+  scenario !== undefined || (seeds !== undefined && seeds.from === seeds.to && timings === 1 && !shrink)
+
 /** Throws `usage` unless the options go together. `isGiven` tells an option of the command line from a default. */
 export function checkOptions(options: SearchOptions, isGiven: (name: Name) => boolean): void {
   for (const [mode, useless] of modes) {
@@ -40,8 +45,7 @@ export function checkOptions(options: SearchOptions, isGiven: (name: Name) => bo
   for (const [name, mode] of needs)
     if (isGiven(name) && !isGiven(mode))
       refuse(`${flagOf(name)} applies only with ${flagOf(mode)}`, `add ${flagOf(mode)}, or leave it out`)
-  const { trace, scenario, seeds } = options
-  if (trace && scenario === undefined && seeds.from !== seeds.to)
+  if (options.trace && !isSingle(options))
     refuse('--trace applies only to a single schedule', 'name one seed, such as --seeds 17')
   checkAdversaries(options)
 }

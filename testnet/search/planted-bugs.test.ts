@@ -5,19 +5,28 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { manifestSchema } from '../experiments/manifest.ts'
+import { runProgram } from '../shared/run-program.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { consensusBugs } from './consensus/bugs.ts'
-import { noBug, plantedBugNamed, plantedBugs } from './planted-bugs.ts'
+import { knownSeeds, noBug, plantedBugNamed, plantedBugs } from './planted-bugs.ts'
 import { shortDays } from './spent-budgets.ts'
 import { tightLimits } from './tight-limits.ts'
-import { runChecked, runWholeSchedule } from './whole-system.ts'
+import { retimed } from './timings.ts'
+import { runChecked } from './whole-system.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
 // all bugs are built in for it: their patches fit
-test('a random schedule of the whole system finds a planted bug', { timeout: 120_000 }, async () => {
-  const { violations } = await runWholeSchedule(216, { bug: plantedBugNamed('duplicate-accepted') })
-  expect(violations.map(({ invariant }) => invariant)).toContain('I2')
+test('a search finds a planted bug in its known schedule', { timeout: 120_000 }, async () => {
+  const bug = 'nobody-charged'
+  const { exitCode, output } = await runProgram(['search', 'system', '--jobs', '1', '--bugs', bug])
+  expect([exitCode, JSON.parse(output)]).toMatchObject([0, { bugs: [{ bug, by: expect.stringMatching(/^I6/) }] }])
+})
+
+test('every bug has a known seed, and the docs list the same', () => {
+  const rows = fs.readFileSync(join(root, 'docs/planted-bugs.md'), 'utf8').matchAll(/^\| `([\w-]+)`.*\| +(\d+) \|/gm)
+  expect(Object.fromEntries([...rows].map(([, bug, seed]) => [bug, Number(seed)]))).toEqual(knownSeeds)
+  expect(Object.keys(knownSeeds).sort()).toEqual(plantedBugs.map(({ name }) => name).sort())
 })
 
 // A patch that names a variable which is gone still fits, and its ReferenceError passes for the bug being found.
@@ -104,6 +113,13 @@ test.for<Case>([
     network: { banks: 2 },
     load: { stock: '200ms' },
   },
+  {
+    bug: 'transfer-not-written',
+    finding: /bank died and lacks the transfer/,
+    faults: [{ for: '60ms', every: '300ms', killAtBoundary: { nodes: 'bank' } }],
+    faultsLast: '2s',
+    load: { stock: '5s', blockSize: 100 },
+  },
   { bug: 'refund-kept', finding: /user-\d has paid for the tokens/, faults: [], load: { returns: 0.2 } },
   { bug: 'auditor-dies-silently', finding: /auditor: ended with exit code 1/, faults: [{ kill: { nodes: 'bank' } }] },
   {
@@ -128,7 +144,11 @@ test.for<Case>([
     phases: { warmUp: '300ms', faults: faultsLast, settle: '200ms', rest: '100ms' },
     faults,
   })
-  expect(await runChecked(manifest, 1, { bug: noBug })).toMatchObject({ outcome: 'pass', violations: [] })
-  const { violations } = await runChecked(manifest, 1, { bug: plantedBugNamed(bug) })
-  expect(violations.map(({ text }) => text).join('\n')).toMatch(finding)
+  // some bugs need a race, and any change of the programs may decide it the other way
+  for (const seed of [0, 1, 2, 3].map(timings => retimed(1, timings))) {
+    expect(await runChecked(manifest, seed, { bug: noBug })).toMatchObject({ outcome: 'pass', violations: [] })
+    const { violations } = await runChecked(manifest, seed, { bug: plantedBugNamed(bug) })
+    if (violations.some(({ text }) => finding.test(text))) return
+  }
+  expect.fail(`no timing shows ${finding}`)
 })

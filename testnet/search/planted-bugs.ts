@@ -5,6 +5,7 @@ import { bankBugs } from './bugs/bank.ts'
 import type { PlantedBug } from './bugs/change.ts'
 import { formerBugs } from './bugs/history.ts'
 import { ledgerBugs } from './bugs/ledger.ts'
+import seeds from './bugs/seeds.json' with { type: 'json' }
 import { shopBugs } from './bugs/shops.ts'
 import { validatorBugs } from './bugs/validator.ts'
 
@@ -16,6 +17,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...shopBugs,
   ...formerBugs,
 ]
+
+/** By name, a seed that has found the bug. After a change of the programs, it may take another timing of its schedule. */
+export const knownSeeds: Readonly<Record<string, number>> = seeds
 
 export const plantedBugNamed = (name: string): PlantedBug | undefined => plantedBugs.find(bug => bug.name === name)
 

@@ -6,6 +6,8 @@ import { MupibError } from '../../proto/errors.ts'
 import { streamOnCores } from '../shared/worker-pool.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import type { Found, Hunted, HuntOrder } from './hunt.ts'
+import { isSingle } from './options.ts'
+import { huntsOf, ordersOf } from './orders.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import {
   addSums,
@@ -21,8 +23,14 @@ import {
   shrinkTo,
 } from './seeds.ts'
 
+export interface SeedRange {
+  readonly from: number
+  readonly to: number
+}
+
 export interface SearchOptions extends Omit<Search, 'of'> {
-  readonly seeds: { readonly from: number; readonly to: number }
+  readonly seeds?: SeedRange
+  readonly timings?: number
   readonly minutes?: number
   readonly keepGoing?: boolean
   readonly trace?: boolean
@@ -39,6 +47,8 @@ interface Context {
   readonly search: Search
   readonly options: SearchOptions
   readonly output: Output
+  /** No schedule begins after this time, in milliseconds of `performance.now`. */
+  readonly endsAt: number
 }
 
 const worker = new URL('./worker.ts', import.meta.url)
@@ -49,8 +59,9 @@ const progressEveryMs = 10_000
  * to the test. Throws `usage` for an unknown bug, and `bad_input` for a file without a schedule.
  */
 export function runSearch(of: Search['of'], options: SearchOptions, output: Output): Promise<number> {
-  const { validators, adversary, byzantine, twins, bug, bugs, seeds, scenario } = options
-  const context = { search: { of, validators, adversary, byzantine, twins, bug }, options, output }
+  const { validators, adversary, byzantine, twins, bug, bugs, minutes = Number.POSITIVE_INFINITY } = options
+  const endsAt = performance.now() + minutes * 60_000
+  const context = { search: { of, validators, adversary, byzantine, twins, bug }, options, output, endsAt }
   const known = of === 'consensus' ? consensusBugs : plantedBugs
   const named = (name: string) => {
     const planted = known.find(one => one.name === name)
@@ -60,7 +71,7 @@ export function runSearch(of: Search['of'], options: SearchOptions, output: Outp
   }
   if (bug !== undefined) named(bug)
   if (bugs) return interruptible(signal => runBugs(context, bugs === true ? known : bugs.map(named), signal))
-  if (scenario !== undefined || (seeds.from === seeds.to && !options.shrink)) return runOne(context)
+  if (isSingle(options)) return runOne(context)
   return interruptible(signal => runMany(context, signal))
 }
 
@@ -90,7 +101,7 @@ async function runOne(context: Context): Promise<number> {
   const stored = options.scenario === undefined ? undefined : readScenario(options.scenario)
   const result = stored
     ? await play(stored.seed, stored.scenario, stored.bug, print)
-    : await checkSeed(search, options.seeds.from, print)
+    : await checkSeed(search, options.seeds!.from, print)
   output.result(reportOf(context, result), describe)
   return exitCodeOf(search, result.outcome)
 }
@@ -101,30 +112,23 @@ function exitCodeOf({ bug }: Search, outcome: Outcome['outcome']): number {
   return outcome === 'unknown' ? exitCodes.unknown : exitCodes.done
 }
 
-/** Hands out seeds to all cores, in their order, until they or the time run out. An interrupt ends it without an error. */
+/** Hands out orders to all cores until they or the time run out. An interrupt ends it without an error. */
 async function onCores<Sent, Answer>(
-  { options: { seeds, minutes = Number.POSITIVE_INFINITY, jobs }, output }: Context,
+  { options: { jobs }, output, endsAt }: Context,
   signal: AbortSignal,
   work: {
-    readonly chunk: number
-    /** Undefined if there is nothing more to look for. */
-    orderOf(from: number, count: number): Sent | undefined
+    /** Asked whenever a core is free, so it can go by the answers so far. */
+    readonly orders: Iterator<Sent, undefined>
     onAnswer(answer: Answer): void
     progress(seconds: number): string
   },
 ): Promise<void> {
   const startedAt = performance.now()
   let shownAt = startedAt
-  let next = seeds.from
   await streamOnCores<Sent, Answer>(worker, {
-    jobs: Math.min(jobs, Math.ceil((seeds.to - seeds.from + 1) / work.chunk)),
+    jobs,
     signal,
-    next: () => {
-      const count = Math.min(work.chunk, seeds.to - next + 1)
-      if (count === 0 || performance.now() > startedAt + minutes * 60_000) return undefined
-      next += count
-      return work.orderOf(next - count, count)
-    },
+    next: () => (performance.now() > endsAt ? undefined : work.orders.next().value),
     onAnswer: answer => {
       work.onAnswer(answer)
       if (performance.now() - shownAt < progressEveryMs) return
@@ -145,9 +149,7 @@ async function sumOf(context: Context, signal: AbortSignal): Promise<Sum> {
   let sum = emptySum
   await prepare(search)
   await onCores<Order, Sum>(context, signal, {
-    chunk: search.of === 'system' ? 1 : 20,
-    orderOf: (from, count) =>
-      keepsGoing || sum.failures.length === 0 ? { search, from, count, keepsGoing } : undefined,
+    orders: ordersOf(search, options, () => keepsGoing || sum.failures.length === 0),
     onAnswer: part => {
       sum = addSums(sum, part)
       if (keepsGoing) for (const failure of part.failures) output.progress(describe(reportOf(context, failure)))
@@ -181,6 +183,8 @@ async function runMany(context: Context, signal: AbortSignal): Promise<number> {
 /** What a search for planted bugs has come to. */
 interface BugSearch {
   readonly found: Map<string, Omit<Found, 'ms'> & { readonly ms?: number }>
+  /** By bug, the runs that had it. */
+  readonly tries: Map<string, number>
   /** Rules that broke without any bug. */
   readonly failures: string[]
 }
@@ -188,25 +192,26 @@ interface BugSearch {
 /** Schedules of consensus alone are cheap, so each bug gets a search of its own. */
 async function findInConsensus(context: Context, names: readonly string[], signal: AbortSignal): Promise<BugSearch> {
   const found: BugSearch['found'] = new Map()
+  const tries: BugSearch['tries'] = new Map()
   for (const bug of names) {
-    const [first] = (await sumOf({ ...context, search: { ...context.search, bug } }, signal)).failures
+    const { ran, failures } = await sumOf({ ...context, search: { ...context.search, bug } }, signal)
+    const [first] = failures
+    tries.set(bug, ran)
     signal.throwIfAborted()
     if (first) found.set(bug, { bug, seed: first.seed, by: first.violations[0]!.invariant })
-    context.output.progress(`${bug}: ${first ? `seed ${first.seed}` : 'not found'}`)
+    context.output.progress(`${bug}: ${first ? `seed ${first.seed}` : `not found in ${ran} schedules`}`)
   }
-  return { found, failures: [] }
+  return { found, tries, failures: [] }
 }
 
 async function findInSystem(context: Context, names: readonly string[], signal: AbortSignal): Promise<BugSearch> {
   const { options, output } = context
-  const { found, failures }: BugSearch = { found: new Map(), failures: [] }
+  const found: BugSearch['found'] = new Map()
+  const failures: string[] = []
   const tries = new Map(names.map(name => [name, 0]))
+  const wanted = (): string[] => names.filter(name => !found.has(name) && tries.get(name)! < options.tries!)
   await onCores<HuntOrder, Hunted>(context, signal, {
-    chunk: 1,
-    orderOf: seed => {
-      const bugs = names.filter(name => !found.has(name) && tries.get(name)! < options.tries!)
-      return bugs.length === 0 ? undefined : { seed, bugs }
-    },
+    orders: huntsOf(options, wanted),
     onAnswer: ({ seed, failure, tried, found: ones }) => {
       if (failure !== undefined) failures.push(`seed ${seed} without any bug: ${failure}`)
       for (const bug of tried) tries.set(bug, tries.get(bug)! + 1)
@@ -217,7 +222,7 @@ async function findInSystem(context: Context, names: readonly string[], signal: 
     },
     progress: () => `${found.size} of ${names.length} bugs found`,
   })
-  return { found, failures }
+  return { found, tries, failures }
 }
 
 async function runBugs(
@@ -227,11 +232,12 @@ async function runBugs(
 ): Promise<number> {
   const find = context.search.of === 'system' ? findInSystem : findInConsensus
   const names = planted.map(({ name }) => name)
-  const { found, failures } = await find(context, names, signal)
-  const bugs = planted.map(({ name, summary }) => ({ bug: name, summary, ...found.get(name) }))
+  const { found, tries, failures } = await find(context, names, signal)
+  const bugs = planted.map(({ name, summary }) => ({ bug: name, summary, tries: tries.get(name)!, ...found.get(name) }))
   const text = table(bugs, [
     { head: 'bug', cell: ({ bug }) => bug },
-    { head: 'seed', cell: ({ seed }) => seed ?? 'NOT found', right: true },
+    { head: 'seed', cell: ({ seed, tries }) => seed ?? (tries > 0 ? 'NOT found' : 'NOT tried'), right: true },
+    { head: 'tries', cell: ({ tries }) => tries, right: true },
     { head: 'time', cell: ({ ms }) => (ms === undefined ? '' : `${(ms / 1_000).toFixed(1)} s`), right: true },
     { head: 'rule', cell: ({ by }) => by?.split(' ')[0] ?? '' },
     { head: 'what is wrong', cell: ({ summary }) => summary },

@@ -104,7 +104,9 @@ async function runWhole(seed: number, bug: string | undefined, print: Print | un
   const planted = bug === undefined ? undefined : plantedBugNamed(bug)
   const result = await runWholeSchedule(seed, { bug: planted, print })
   const { network, faults } = result.manifest
-  const liars = Object.entries(network.byzantine).map(([node, name]) => `${node} ${name}`)
+  const liars = Object.entries(network.byzantine).map(
+    ([node, liar]) => `${node} ${typeof liar === 'string' ? liar : liar.name}`,
+  )
   const text = [`${network.validators} validators`, ...liars, ...faults.map(({ action }) => action)].join(', ')
   const { outcome, violations, traceHash } = result
   return { seed, outcome, violations, traceHash, text, recoveryShare: 0 }

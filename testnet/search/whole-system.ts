@@ -8,6 +8,7 @@ import { drawExperiment } from './draw-experiment.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import { shortDays } from './spent-budgets.ts'
 import { isTight, tightLimits } from './tight-limits.ts'
+import { scheduleSeedOf } from './timings.ts'
 
 export interface WholeResult {
   readonly seed: number
@@ -38,7 +39,7 @@ const eventsMaxOf = ({ network, load, phases }: Manifest): number =>
 
 /** Runs the schedule of a seed to its end. */
 export const runWholeSchedule = (seed: number, options?: WholeOptions): Promise<WholeResult> =>
-  runChecked(drawExperiment(seed), seed, options)
+  runChecked(drawExperiment(scheduleSeedOf(seed)), seed, options)
 
 /** Simulates an experiment, and holds the run against every rule of the search. */
 export async function runChecked(
@@ -51,12 +52,13 @@ export async function runChecked(
     [
       ...(bug === undefined ? [] : patchesOf(plantedBugs)),
       ...(manifest.network.bytesPerDay ? shortDays : []),
-      ...(isTight(seed, manifest) ? tightLimits : []),
+      ...(isTight(scheduleSeedOf(seed), manifest) ? tightLimits : []),
     ],
   )
   const reached = plant(bug)
   const { signal } = new AbortController()
-  const options = { seed, folder: '', progress: () => {}, trace: print, signal, eventsMax: eventsMaxOf(manifest) }
+  const seeds = { seed: scheduleSeedOf(seed), worldSeed: seed }
+  const options = { ...seeds, folder: '', progress: () => {}, trace: print, signal, eventsMax: eventsMaxOf(manifest) }
   const run = await runSimulated(manifest, options).catch((error: Error) => error)
   if (!('history' in run)) {
     const violations = [{ invariant: 'I9', text: `the run breaks off: ${run.message}` }]

@@ -14,6 +14,8 @@ import { currentLife, Scheduler } from './scheduler.ts'
 const othersMs = 240_000
 
 interface SimulatedOptions extends EngineOptions {
+  /** For the chance of the machine and its processes, where that is not to follow from the seed of load and faults. */
+  readonly worldSeed?: number
   /** After so many events the run is given up: somebody is busy without end. */
   readonly eventsMax?: number
   /** Gets the engine's progress and the logs of all processes as they happen, each line with its virtual time. */
@@ -22,7 +24,7 @@ interface SimulatedOptions extends EngineOptions {
 
 /** Runs an experiment. The same manifest and seed give the same history and trace hash everywhere. Throws as the engine. */
 export const runSimulated = async (manifest: Manifest, options: SimulatedOptions): Promise<EngineRun> => {
-  const scheduler = new Scheduler(options.seed, 'streams', manifest.network.processors)
+  const scheduler = new Scheduler(options.worldSeed ?? options.seed, 'streams', manifest.network.processors)
   let result: EngineRun | undefined
   let failure: { readonly error: unknown } | undefined
   const fail = (error: unknown): void => {
