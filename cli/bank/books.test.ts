@@ -153,6 +153,16 @@ describe('a bank that stops at any write', () => {
     await reopen()
   })
 
+  it('confirms a new key only once the move of its money is on its disk', async () => {
+    const { account } = await user(5, 0)
+    const { certificate } = await identify(net, 'user', bank.account(account).name, userKey('next key'), [account])
+    // the new account comes first
+    await reopenToStopAfter(1)
+    await expect(bank.openAccount(certificate)).rejects.toMatchObject({ code: 'stopped' })
+    await reopen()
+    expect([(await bank.openAccount(certificate)).balance, balanceOf(account)]).toEqual([5n, 0n])
+  })
+
   it('confirms a transfer only once that is on its disk, and pays it once', async () => {
     const { transfer, account } = await orderFor('kiosk')
     await bank.deposit(auditor, createAmount(5n), 'enough to pay twice')
