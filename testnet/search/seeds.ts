@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import type { AdversaryName } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { misbehaviourOf } from '../experiments/misbehaviour.ts'
 import { buildSimulated, loadSimulated } from '../simulated/build.ts'
 import { patchesOf, plant } from './bugs/change.ts'
 import { consensusBugs } from './consensus/bugs.ts'
@@ -104,9 +105,7 @@ async function runWhole(seed: number, bug: string | undefined, print: Print | un
   const planted = bug === undefined ? undefined : plantedBugNamed(bug)
   const result = await runWholeSchedule(seed, { bug: planted, print })
   const { network, faults } = result.manifest
-  const liars = Object.entries(network.byzantine).map(
-    ([node, liar]) => `${node} ${typeof liar === 'string' ? liar : liar.name}`,
-  )
+  const liars = Object.entries(network.byzantine).map(([node, liar]) => `${node} ${misbehaviourOf(liar).name}`)
   const text = [`${network.validators} validators`, ...liars, ...faults.map(({ action }) => action)].join(', ')
   const { outcome, violations, traceHash } = result
   return { seed, outcome, violations, traceHash, text, recoveryShare: 0 }
