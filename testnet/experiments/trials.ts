@@ -1,6 +1,5 @@
 // Many trials of one experiment: simulated ones on all cores, real ones one after the other, for each of them needs the machine for itself.
 import { mkdirSync, rmSync } from 'node:fs'
-import * as os from 'node:os'
 import * as path from 'node:path'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { streamOnCores } from '../shared/worker-pool.ts'
@@ -44,7 +43,6 @@ async function onCores(trials: readonly Trial[], options: TrialsOptions): Promis
   // orders are given in their order: all before the end are answered, however long each takes
   let end = trials.length
   await streamOnCores<WorkOrder, WorkAnswer>(workerFile, {
-    jobs: Math.min(os.availableParallelism(), trials.length),
     signal,
     next: () => {
       if (next >= end) return undefined
