@@ -76,7 +76,7 @@ function ownSources(patches: readonly Patch[], stamps: Stamps): Plugin {
   return {
     name: 'own-sources',
     setup: ({ onLoad }) =>
-      onLoad({ filter: /\.[jt]s$/ }, ({ path: file }) => {
+      onLoad({ filter: /\.([jt]s|json)$/ }, ({ path: file }) => {
         if (!isOwnSource(file)) return undefined
         // before the content: a change in between makes the build stale, never wrong
         stamps[file] = stampOf(file)
