@@ -17,10 +17,14 @@ import { runChecked } from './whole-system.ts'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
 // all bugs are built in for it: their patches fit
-test('a search finds a planted bug in its known schedule', { timeout: 120_000 }, async () => {
-  const bug = 'nobody-charged'
-  const { exitCode, output } = await runProgram(['search', 'system', '--jobs', '1', '--bugs', bug])
-  expect([exitCode, JSON.parse(output)]).toMatchObject([0, { bugs: [{ bug, by: expect.stringMatching(/^I6/) }] }])
+test('a search finds planted bugs in their known schedule', { timeout: 120_000 }, async () => {
+  const bugs = [
+    { bug: 'duplicate-accepted', by: expect.stringMatching(/^I2/) },
+    { bug: 'nobody-charged', by: expect.stringMatching(/^I6/) },
+  ]
+  const names = bugs.map(({ bug }) => bug)
+  const { exitCode, output } = await runProgram(['search', 'system', '--jobs', '1', '--bugs', ...names])
+  expect([exitCode, JSON.parse(output)]).toMatchObject([0, { bugs }])
 })
 
 test('every bug has a known seed, and the docs list the same', () => {
