@@ -124,6 +124,8 @@ const actions = {
   }),
   diskFull: z.strictObject({ nodes: targets }),
   ioError: z.strictObject({ nodes: targets }),
+  /** Each write waits for up to so long, while the process goes on. */
+  slowDisk: z.strictObject({ nodes: targets, by: duration }),
   oldSnapshot: storeLoss,
   wipe: storeLoss,
   /** Tills put away the transfers that they have got so far, and show them to nobody. */

@@ -381,6 +381,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     join: '{member: auditor-2}',
     lostCalls: '{nodes: bank, rate: 0.1}',
     slowCalls: '{nodes: [auditor, vendor-1], by: 2s}',
+    slowDisk: '{nodes: bank, by: 400ms}',
   }
   const every = (name: string): string => (['join', 'clockJump'].includes(name) ? '' : 'every: 2500ms, ')
   const faults = actionNames.map(name => `  - {at: 1s, for: 2s, ${every(name)}${name}: ${parts[name] ?? nodes}}`)

@@ -111,6 +111,7 @@ const faults: Readonly<Record<string, readonly object[]>> = {
     { slowCpu: { nodes: 'v3' } },
   ],
   disks: [{ powerLoss: { nodes: 'all' } }, { diskFull: { nodes: 'v2' } }, { ioError: { nodes: 'v3' } }],
+  'slow disks': [{ slowDisk: { nodes: 'all', by: '100ms' } }],
   stores: [{ tornTail: { nodes: 'v1' } }],
   'flipped bits': [{ flipBit: { nodes: 'v1' } }],
   'old stores': [{ oldSnapshot: { nodes: 'v1' } }],

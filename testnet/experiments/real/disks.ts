@@ -1,8 +1,9 @@
-// Disks for single processes: an ext4 image each, on a loop device, that holds the process's store and can lose its power, run full or fail. Needs root.
+// Disks for single processes: an ext4 image each, on a loop device, that holds the process's store and can lose its power, run full, stall or fail. Needs root.
 import { execFile } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { promisify } from 'node:util'
+import { TurnOfEach } from '../../../node/turn.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { holdsWithin } from '../../shared/waiting.ts'
 import type { Field } from './field.ts'
@@ -22,6 +23,20 @@ const retryMs = 15
 const shutDownScript =
   'for (@ARGV) { sysopen(my $d, $_, 0) or die "$!"; my $flag = pack("I", 2); ioctl($d, 0x8004587d, $flag) or die "$!" }'
 
+/**
+ * FIFREEZE and FITHAW of linux/fs.h, for a folder and a number of seconds. Nothing can kill a process that writes to a
+ * frozen disk, so this outlasts the run. If no image is mounted there, the folder is on the machine's own disk.
+ */
+const stallScript = `
+  setpgrp;
+  $SIG{$_} = "IGNORE" for qw(INT TERM HUP QUIT);
+  my ($folder, $seconds) = @ARGV;
+  sysopen(my $d, $folder, 0) or die "$!";
+  (stat $d)[0] != (stat $folder =~ s{/[^/]+$}{}r)[0] or die "no disk is mounted at $folder";
+  ioctl($d, 0xc0045877, 0) or die "$!";
+  select(undef, undef, undef, $seconds);
+  ioctl($d, 0xc0045878, 0) or die "$!"`
+
 /** Why this machine gives no disks; undefined if it does. */
 export function disksMissing(): string | undefined {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'needs root on Linux'
@@ -40,6 +55,10 @@ export class Disks {
   readonly #folder: string
   readonly #field: Field
   readonly #disks = new Map<string, Disk>()
+  /** Those that were shut down, and not mounted again. */
+  readonly #down = new Set<string>()
+  /** Keeps a stalled disk from being unmounted. */
+  readonly #turns = new TurnOfEach<string>()
 
   constructor(folder: string, field: Field) {
     this.#folder = folder
@@ -73,16 +92,32 @@ export class Disks {
 
   /** Takes the power from the disks of these processes, all at once: what was not synced is gone. */
   async shutDown(names: readonly string[]): Promise<void> {
+    for (const name of names) this.#down.add(name)
     await run('perl', ['-e', shutDownScript, ...names.map(name => this.#disks.get(name)!.mount)])
   }
 
   /** Mounts a disk anew, by which the file system replays its journal. Whoever used it must have ended, or be about to. Throws `timeout`. */
   async remount(name: string): Promise<void> {
     const disk = this.#disks.get(name)!
-    // a process that a failing disk ended by itself can be in no list of processes any more, and its files still be open
-    if (!(await holdsWithin(releaseLimitMs, retryMs, () => unmounted(disk))))
-      throw new MupibError('timeout', `somebody still uses the disk ${disk.mount}`, { hint: 'fuser -vm tells who' })
-    await mount(disk)
+    await this.#turns.run(name, async () => {
+      // a process that a failing disk ended by itself can be in no list of processes any more, and its files still be open
+      if (!(await holdsWithin(releaseLimitMs, retryMs, () => unmounted(disk))))
+        throw new MupibError('timeout', `somebody still uses the disk ${disk.mount}`, { hint: 'fuser -vm tells who' })
+      await mount(disk)
+      this.#down.delete(name)
+    })
+  }
+
+  /** Holds back all writes for so many milliseconds, and resolves then. Reads go on. */
+  stall(name: string, ms: number): Promise<void> {
+    return this.#turns.run(name, async () => {
+      if (this.#down.has(name)) return
+      const { mount: folder } = this.#disks.get(name)!
+      await run('perl', ['-e', stallScript, folder, String(ms / 1_000)]).catch(async error => {
+        if (error.signal) await run('fsfreeze', ['--unfreeze', folder]).catch(() => {})
+        if (!this.#down.has(name)) throw error
+      })
+    })
   }
 
   /** Leaves no byte free. */
@@ -106,8 +141,11 @@ export class Disks {
 
   /** Takes the disks away. No process may use them any more. Never throws. */
   async removeAll(): Promise<void> {
-    for (const { image, mount: folder } of this.#disks.values()) {
-      await run('umount', [folder]).catch(() => run('umount', ['-l', folder]).catch(() => {}))
+    for (const [name, { image, mount: folder }] of this.#disks) {
+      this.#down.add(name)
+      await this.#turns
+        .run(name, () => run('umount', [folder]).catch(() => run('umount', ['-l', folder])))
+        .catch(() => {})
       fs.rmSync(image, { force: true })
     }
     this.#disks.clear()

@@ -148,7 +148,9 @@ function keepLogs(dir: string, folder: string): void {
 
 /** Targets of all faults that need a disk of their own. */
 async function diskTargets(manifest: Manifest, field: Field): Promise<string[]> {
-  const needing = manifest.faults.filter(({ action }) => ['powerLoss', 'diskFull', 'ioError'].includes(action))
+  const needing = manifest.faults.filter(({ action }) =>
+    ['powerLoss', 'diskFull', 'ioError', 'slowDisk'].includes(action),
+  )
   const targets = needing.flatMap(targetsOf)
   if (targets.length === 0 || disksMissing() !== undefined) return []
   // whoever leads then may be any of them

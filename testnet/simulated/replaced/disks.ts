@@ -1,5 +1,6 @@
-// testnet/experiments/real/disks.ts of the simulated build: every store is on a disk that can lose its power, run full or fail.
+// testnet/experiments/real/disks.ts of the simulated build: every store is on a disk that can lose its power, run full, stall or fail.
 import type { Field } from '../../experiments/real/field.ts'
+import { pause } from '../../shared/waiting.ts'
 import { currentScheduler } from '../scheduler.ts'
 import { type DiskFault, type StoredDatabase, storeIn } from './level-database.ts'
 
@@ -36,6 +37,12 @@ export class Disks {
   async remount(name: string): Promise<void> {
     this.#store(name)?.losePower(currentScheduler()!.random)
     this.#give(name, undefined)
+  }
+
+  stall(name: string, ms: number): Promise<void> {
+    const store = this.#store(name)
+    if (store) store.stalledUntil = Math.max(store.stalledUntil, currentScheduler()!.now + ms)
+    return pause(ms)
   }
 
   fill(name: string): void {

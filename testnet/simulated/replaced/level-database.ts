@@ -23,6 +23,8 @@ export class StoredDatabase implements Attachment {
   readonly genesisHash: Uint8Array
   readonly rows: MemoryDatabase
   fault: DiskFault | undefined
+  /** No write begins before this time of the scheduler. */
+  stalledUntil = 0
   owner: Life | undefined
   batches = 0
   isDamaged = false
@@ -148,7 +150,8 @@ class OpenDatabase implements LevelDatabase {
       this.#writing.add(write)
       if (this.#life) this.#life.writing += 1
       // one after the other: the next begins when the one before is done
-      this.#lastWriteAt = Math.max(this.#lastWriteAt, scheduler.now) + (sync ? writeMs.synced : writeMs.unsynced)
+      const begins = Math.max(this.#lastWriteAt, scheduler.now, this.#stored.stalledUntil)
+      this.#lastWriteAt = begins + (sync ? writeMs.synced : writeMs.unsynced)
       scheduler.after(this.#lastWriteAt - scheduler.now, this.#life, () => {
         this.#writing.delete(write)
         if (this.#life) this.#life.writing -= 1

@@ -1,4 +1,4 @@
-// Faults of disks and stores: power loss, damage to files, no space, input and output that fail, stores that are old or gone.
+// Faults of disks and stores: power loss, damage to files, no space, input and output that fail or are slow, stores that are old or gone.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -9,14 +9,23 @@ import { openLevelDatabase } from '../../../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { unlessBug } from '../../../load/shopper.ts'
-import { forAll } from '../../../shared/waiting.ts'
+import { forAll, pause } from '../../../shared/waiting.ts'
 import type { Seen } from '../../history.ts'
 import { disksMissing } from '../disks.ts'
 import type { Field } from '../field.ts'
 import { bringBack } from '../healing.ts'
 import { type Damage, flipBit as flipOneBit, tearTail, typesIn } from '../store-files.ts'
 import { readStore } from '../stores.ts'
-import { type Begin, type Begun, type FaultContext, named, nothingToEnd, Skipped, type Snapshot } from './fault.ts'
+import {
+  type Begin,
+  type Begun,
+  type FaultContext,
+  named,
+  nothingToEnd,
+  repeating,
+  Skipped,
+  type Snapshot,
+} from './fault.ts'
 
 type Found = Extract<Seen, { type: 'damage' }>['found']
 
@@ -77,6 +86,21 @@ export const diskFull: Begin<'diskFull'> = async (context, { nodes }) => {
         await field.restart(name)
       }),
   }
+}
+
+/** Between two stalls, what has waited is written, and perhaps what follows from it. In milliseconds. */
+const betweenStallsMsMax = 8
+
+export const slowDisk: Begin<'slowDisk'> = async (context, { nodes, by }) => {
+  const { disks, random, signal } = context
+  needDisks(context, nodes)
+  const stops = nodes.map(name =>
+    repeating(signal, async ended => {
+      await disks.stall(name, random.integer(0, by))
+      await pause(random.integer(1, betweenStallsMsMax), ended)
+    }),
+  )
+  return { nodes, text: `writes of ${named(nodes)} wait for up to ${by} ms`, end: () => forAll(stops, stop => stop()) }
 }
 
 /** How a fault's text begins if there was no file of the wanted type. */
