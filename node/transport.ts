@@ -47,7 +47,7 @@ export interface TransportOptions {
   readonly peersFile: string
   roleOf(peerId: string): PeerRole | undefined
   /** Returns the receiver of what validators send. It is created later, because it sends through the transport. */
-  replica(): Pick<Replica, 'linkUp' | 'peerReachable' | 'receive' | 'announced' | 'gossiped' | 'answer'>
+  replica(): Pick<Replica, 'linkUp' | 'peerReachable' | 'admits' | 'receive' | 'announced' | 'gossiped' | 'answer'>
   openSession(session: Session): SessionHandlers
   onLink(peer: number, up: boolean): void
   /** A message was refused with this code. */
@@ -98,6 +98,7 @@ export class Transport implements Peers {
     this.#links = await createLinks({
       host,
       random,
+      admits: (peerId, bytes) => this.#admits(peerId, bytes),
       onFrame: (peerId, frame) => this.#onFrame(peerId, frame),
       onLinkUp: peerId => this.#onLink(peerId, true),
       onLinkDown: peerId => this.#onLink(peerId, false),
@@ -219,6 +220,11 @@ export class Transport implements Peers {
   }
 
   // Receiving. Throwing cuts the stream and costs the peer points.
+
+  #admits(peerId: string, bytes: number): boolean {
+    const from = validatorIndexOf(this.#options.genesis, peerId)
+    return from === undefined || this.#options.replica().admits(from, bytes)
+  }
 
   #onFrame(peerId: string, bytes: Uint8Array): void {
     const from = validatorIndexOf(this.#options.genesis, peerId)

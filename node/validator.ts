@@ -147,6 +147,12 @@ class Validator implements RunningValidator {
 
   #nameOf = (validator: number): string => this.#genesis.validators[validator]?.name ?? String(validator)
 
+  #wrote(ms: number): void {
+    this.#metrics.write(ms / 1_000)
+    if (ms > this.#genesis.timing.timeoutMs)
+      this.#log.warn({ event: 'slow_write', ms: Math.round(ms) }, 'a write took longer than a view may')
+  }
+
   // Construction of the parts
 
   #createReplica(injectedFor: InjectedMachineFor | undefined): Replica {
@@ -158,7 +164,7 @@ class Validator implements RunningValidator {
       injectedFor,
       peers: this.#transport,
       observe: effect => this.#observe(effect),
-      wrote: ms => this.#metrics.write(ms / 1_000),
+      wrote: ms => this.#wrote(ms),
       provable: ({ records }) => this.#clients.answer(records.filter(({ stored }) => stored.finality)),
       committed: commit => this.#committed(commit),
       caughtUp: (height, target) => this.#log.info({ event: 'caught_up', height, target }, 'fetched final blocks'),
@@ -212,6 +218,7 @@ class Validator implements RunningValidator {
       executor: this.#replica.executor,
       mempool: this.#replica.mempool,
       now: Date.now,
+      writingMs: () => this.#replica.writingMs,
       nameOf: this.#nameOf,
       linked: () => this.#transport.linked(),
       sessions: () => this.#clients.count,

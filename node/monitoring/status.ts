@@ -19,6 +19,8 @@ export interface StatusSources {
   readonly executor: Executor
   readonly mempool: Mempool
   now(): number
+  /** How long the present write has taken, in milliseconds. */
+  writingMs(): number
   nameOf(validator: number): string
   /** Other validators with a live link. */
   linked(): readonly number[]
@@ -83,7 +85,11 @@ export class Status {
       return { state: 'following', reason: 'asks the other validators what this key has signed' }
     const { held, clockOffsetMs, pendingSince } = statusOf(core)
     const waitedMs = pendingSince === undefined ? 0 : now() - pendingSince
-    if (waitedMs > stalledAfterTimeouts * genesis.timing.timeoutMs) {
+    // the core hears nothing during a write, so it may know of no records, and miss the votes of healthy peers
+    const writingMs = Math.round(this.#sources.writingMs())
+    if (Math.max(waitedMs, writingMs) > stalledAfterTimeouts * genesis.timing.timeoutMs) {
+      if (writingMs > genesis.timing.timeoutMs)
+        return { state: 'stalled', reason: `it has been waiting for its disk for ${writingMs} ms` }
       const proposal = held ? `; the present proposal gets no vote here: ${held}` : ''
       return { state: 'stalled', reason: `nothing became final for ${waitedMs} ms while records wait${proposal}` }
     }

@@ -13,6 +13,8 @@ export interface LinksOptions {
   host: Host
   /** Uniform in [0, 1). */
   random: () => number
+  /** Asked before each frame. If there is no room for it, the link is cut without blame, and the peer opens another. */
+  admits?: (peerId: string, bytes: number) => boolean
   /**
    * Handles one frame from a peer, in order. The time that it takes counts against the peer's share. If it throws, the
    * stream is cut and the peer loses points.
@@ -39,14 +41,21 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
   const protocol = host.protocol('link')
   const incoming = new Map<string, FramedStream>()
   const shares = new TimeShares()
+  const cut = (peerId: string, stream: FramedStream): void => {
+    host.log({ kind: 'link_refused', peerId, reason: 'too much of this peer is waiting here' })
+    stream.abort('local')
+  }
 
   await host.handle(protocol, ['validator'], (raw, peerId) => {
-    const stream = new FramedStream(raw, {
+    const stream: FramedStream = new FramedStream(raw, {
       frameBytesMax: limits.frameBytes,
       queueBytesMax: 0,
       queueFramesMax: 0,
       rest: shares.rest(peerId),
-      onFrame: frame => shares.handle(peerId, frame, () => options.onFrame(peerId, frame)),
+      onFrame: frame =>
+        options.admits?.(peerId, frame.length) === false
+          ? cut(peerId, stream)
+          : shares.handle(peerId, frame, () => options.onFrame(peerId, frame)),
       onEnd(end, error) {
         if (incoming.get(peerId) === stream) incoming.delete(peerId)
         if (isPeersFault(end) || end === 'handler') {

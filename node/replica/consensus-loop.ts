@@ -5,6 +5,7 @@
 import type { Effect, FinalBlock, Input, JournalEntry, Message } from '../../consensus/types.ts'
 import type { Block, QuorumCertificate } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/hash.ts'
+import { limits } from '../../proto/limits.ts'
 import type { WriteOp } from '../storage/database.ts'
 
 /** What the loop needs from outside. Only `write` is asynchronous. */
@@ -60,9 +61,14 @@ const ownInput = (input: Input): Received => ({ input, origin: undefined })
 /** Work that must not run during a turn, such as storing fetched blocks. Returns inputs for the core. */
 type Exclusive = () => Promise<readonly Input[]>
 
+/** What one validator may send between two turns. A turn lasts as long as its write, and repeats are not recognized until the next. */
+const backlogBytesMax = 2 * limits.frameBytes
+
 export class ConsensusLoop {
   readonly #ports: LoopPorts
   #inputs: Received[] = []
+  /** Bytes that have come from each validator while inputs were waiting. */
+  readonly #backlogs = new Map<number, number>()
   #urgent: WriteOp[] = []
   #exclusive: Exclusive[] = []
   /** Nothing sent so far relies on these, so they wait for the next synced batch. */
@@ -89,6 +95,14 @@ export class ConsensusLoop {
     if (this.#stopped) return
     this.#inputs.push({ input, origin })
     this.#wake()
+  }
+
+  /** Counts a frame from another validator. Returns false if that one has sent too much since the last turn. */
+  admits(origin: number, bytes: number): boolean {
+    if (this.#inputs.length === 0) return true
+    const backlog = (this.#backlogs.get(origin) ?? 0) + bytes
+    this.#backlogs.set(origin, backlog)
+    return backlog <= backlogBytesMax
   }
 
   /** Writes and syncs operations in the next turn. */
@@ -205,6 +219,7 @@ export class ConsensusLoop {
   #stepAll(): Effect[] {
     let effects: Effect[] = []
     const inputs = this.#inputs.splice(0)
+    this.#backlogs.clear()
     let hasProposed = false
     for (let i = 0; i < inputs.length; i++) {
       const { input, origin } = inputs[i]!

@@ -84,6 +84,7 @@ export class Replica {
   readonly #fetcher: Fetcher
   readonly #missing: MissingData
   readonly #blockSync: BlockSync
+  #writingSince: number | undefined
 
   constructor(options: ReplicaOptions) {
     const { home, genesis, self, key, injectedFor, peers, failed } = options
@@ -157,7 +158,7 @@ export class Replica {
       chain: home.chain,
       now: Date.now,
       write: operations => this.#loop.writeLater(operations),
-      forget: operations => home.database.write(operations, { sync: true }),
+      forget: operations => this.#write(operations),
       leads: () => leaderOf(this.core.view, genesis.validators.length) === self,
       // A proposal for a later view may name anything, and would keep what any number of lost blocks brought.
       blocks: () =>
@@ -231,12 +232,19 @@ export class Replica {
     await this.#loop.flush()
   }
 
+  /** How long the present write has taken, in milliseconds; 0 if there is none. */
+  get writingMs(): number {
+    return this.#writingSince === undefined ? 0 : performance.now() - this.#writingSince
+  }
+
   // What the core asks for
 
   async #write(operations: readonly WriteOp[]): Promise<void> {
     const { home, wrote } = this.#options
     const begun = performance.now()
+    this.#writingSince = begun
     await home.database.write(operations, { sync: true })
+    this.#writingSince = undefined
     wrote(performance.now() - begun)
   }
 
@@ -319,6 +327,11 @@ export class Replica {
   /** Call this when one more validator can be asked. Requests have a stream of their own, which opens after the link. */
   peerReachable(): void {
     this.#fetcher.wake()
+  }
+
+  /** Counts a frame before it is handled. See `ConsensusLoop.admits`. */
+  admits(origin: number, bytes: number): boolean {
+    return this.#loop.admits(origin, bytes)
   }
 
   /** Handles a consensus message. Throws `bad_signature`. */
