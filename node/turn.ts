@@ -19,6 +19,11 @@ export class Turn {
     return done
   }
 
+  /** Waits for the work that was given so far. Never rejects. */
+  async settled(): Promise<void> {
+    await this.#last
+  }
+
   /** Accepts no more work, and waits for what there is. */
   async close(): Promise<void> {
     this.#isClosed = true

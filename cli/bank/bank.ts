@@ -17,6 +17,7 @@ import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import type { TokenVerdict } from '../../proto/verdict.ts'
 import type { ChannelBook, ChannelShown } from '../channel/escrow/book.ts'
+import type { InTurn } from '../shared/admission.ts'
 import { connectMember } from '../shared/connect-member.ts'
 import { MemberBook } from '../shared/member-book.ts'
 import { blocksAfterLoss, MemberFollower } from '../shared/member-follower.ts'
@@ -278,7 +279,7 @@ export class Bank extends Books {
    */
   async issueFinal(
     request: IssueRequest,
-    inTurn = (read: () => Promise<HandedOut>) => read(),
+    inTurn: InTurn = read => read(),
   ): Promise<HandedOut & { readonly order: string }> {
     const { publication, order } = await this.issue(request)
     // the order says best what became of it, also if only another caller was told of the ledger's refusal
@@ -290,12 +291,15 @@ export class Bank extends Books {
    * Returns a holder's orders that were not refused and whose tokens have not expired, for a wallet that has lost
    * them.
    */
-  async ordersOf(holder: Uint8Array): Promise<PaidOrder[]> {
-    const { tokens } = this.#context
+  async ordersOf(holder: Uint8Array, inTurn: InTurn = read => read()): Promise<PaidOrder[]> {
+    const { tokens, books } = this.#context
+    // the lost wallet's last order may still be on its way to the disk
+    await books.settled()
     const now = Date.now()
-    const orders = await tokens.ordersOf(toHex(holder))
     const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? now) >= now
-    return orders.filter(order => order.refusal === undefined && isAlive(order))
+    return inTurn(async () =>
+      (await tokens.ordersOf(toHex(holder))).filter(order => order.refusal === undefined && isAlive(order)),
+    )
   }
 
   /** Fills open orders and submits all open publications. Resolves with their numbers once they are final. */
@@ -374,8 +378,14 @@ export class Bank extends Books {
   }
 
   /** Returns transfers that were carried out for an auditor. See `transfersOf`. */
-  transfersOf(auditor: Certificate, which: WhichTransfers): Promise<SignedStatement<Transfer>[]> {
-    return transfersOf(this.#context, auditor, which)
+  async transfersOf(
+    auditor: Certificate,
+    which: WhichTransfers,
+    inTurn: InTurn = read => read(),
+  ): Promise<SignedStatement<Transfer>[]> {
+    // the auditor takes what is missing here for unpaid
+    await this.#context.books.settled()
+    return inTurn(() => transfersOf(this.#context, auditor, which))
   }
 
   /** Takes escrow and opens a channel. Throws like `Channels.open`. */

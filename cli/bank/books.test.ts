@@ -4,6 +4,7 @@ import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, TestLedger, type TestNetwork } from '../../node/testing/client.ts'
+import { Stall } from '../../node/testing/stall.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { sha256Hex } from '../../proto/hash.ts'
@@ -22,6 +23,7 @@ import { AccountStore } from './account-store.ts'
 import type { Entry } from './accounts.ts'
 import { Bank, type BankOptions } from './bank.ts'
 import { openBankHome } from './home.ts'
+import { OwnRecords } from './own-records.ts'
 import { BankStore } from './store.ts'
 import { expireTokens } from './token-use.ts'
 
@@ -88,8 +90,37 @@ async function orderFor(name: string) {
   const heading = { network: net.ledger.network, signer, payload, time: Date.now() }
   const order: Transfer = { kind: 'transfer', ...heading, bank: 'bank', payee: vendor.publicKey, amount: 5n }
   const transfer = () => bank.transfer([signStatement(order, auditorKey)], certificate)
-  return { transfer, payload, account: toHex(vendor.publicKey) }
+  return { transfer, payload, certificate, account: toHex(vendor.publicKey) }
 }
+
+describe('a bank that is still writing', () => {
+  it('a transfer lists it for an auditor that has lost its store', async () => {
+    const { transfer, payload, certificate } = await orderFor('slow-vendor')
+    const stall = new Stall(database)
+    const paying = transfer()
+    expect(await stall.holdsUp(bank.transfersOf(certificate, { payment: payload }))).toHaveLength(1)
+    await paying
+  })
+
+  it('an order lists it for a wallet that has lost its store', async () => {
+    const { publicKey: holder } = (await user(1, 0)).key
+    const stall = new Stall(database)
+    const issuing = bank.issueFinal({ holder, count: 1 })
+    await stall.reached()
+    expect(await stall.holdsUp(bank.ordersOf(holder))).toHaveLength(1)
+    await issuing
+  })
+
+  it('that it is to publish submits nothing, however often it is asked', async () => {
+    await bank.issue({ holder: (await user(1, 0)).key.publicKey, count: 1 })
+    const submit = vi.spyOn(OwnRecords.prototype, 'submit')
+    onTestFinished(() => submit.mockRestore())
+    const stall = new Stall(database)
+    const publishing = Promise.all([bank.publish(), bank.publish()])
+    await stall.holdsUp(until(() => submit.mock.calls.length))
+    await publishing
+  })
+})
 
 describe('a bank that stops at any write', () => {
   async function reopen(options: Partial<BankOptions> = {}): Promise<void> {
@@ -482,7 +513,8 @@ describe('tokens that expire unspent', () => {
     await redeem(early)
     const row = async () => (await bank.books()).outstandingTokens.find(of => of.publication === publication)
     expect(await bank.expireDue(expiry)).not.toContain(publication)
-    expect(await bank.expireDue(expiry + bank.home.own.redemptionMs)).toContain(publication)
+    const booked = new Stall(database).holdsUp(bank.expireDue(expiry + bank.home.own.redemptionMs))
+    expect(await booked).toContain(publication)
     expect(await bank.expireDue(expiry * 2)).toEqual([])
     expect(await row()).toMatchObject({ redeemed: 1, expired: 5, outstanding: 0 })
     expect((await redeem(late)).results).toMatchObject([{ tokens: 2, amount: 2n, state: 'redeemed' }])

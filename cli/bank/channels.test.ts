@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../node/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
+import { Stall } from '../../node/testing/stall.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
@@ -377,8 +378,12 @@ describe('an opening that the ledger does not take', () => {
     await reopen()
     await waiting
     expect(balances(party)).toEqual([70n, 0n])
+    const stall = Stall.after(store, vi.spyOn(ChannelStore.prototype, 'putFile'))
     net.ledger.passTo(party.terms.openBy)
     net.ledger.release()
+    await stall.reached()
+    // whatever comes next must see the refund
+    await stall.holdsUp(bank.books())
     await eventually(() => expect(balances(party)[0]).toBe(100n), 5_000, 5)
     expect(bank.channels.show(party.channel)).toMatchObject({ refusal: 'too_late', due: undefined })
     await expect(bank.openChannel(party)).rejects.toMatchObject({ code: 'too_late' })

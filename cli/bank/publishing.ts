@@ -11,6 +11,8 @@ export class Publishing {
   readonly #context: Context
   readonly #records: OwnRecords
   #upTo: number
+  /** Resolves once `#upTo` is on disk. */
+  #written: Promise<void> = Promise.resolve()
 
   constructor(context: Context, records: OwnRecords) {
     this.#context = context
@@ -37,8 +39,9 @@ export class Publishing {
   async publish(upTo: number): Promise<void> {
     if (upTo > this.#upTo) {
       this.#upTo = upTo
-      await this.#context.write([this.#context.tokens.putPublishUpTo(upTo)])
+      this.#written = this.#context.write([this.#context.tokens.putPublishUpTo(upTo)])
     }
+    await this.#written
     await this.#records.submitOpen('publication', upTo)
   }
 

@@ -123,21 +123,17 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
       return { order: handed.order, ...handedOutToJson(handed), record: toHex(handed.record), balance }
     },
   )
-  server.get(
-    '/withdrawals',
-    { config: { access: ['user'], isScan: true }, schema: bankSchemas.withdrawals },
-    async request => {
-      const orders = await bank.ordersOf(holderOf(request))
-      return {
-        orders: orders.map(({ order, count, publication, isRenamed }) => ({
-          order,
-          count,
-          publication,
-          recovered: isRenamed,
-        })),
-      }
-    },
-  )
+  server.get('/withdrawals', { config: { access: ['user'] }, schema: bankSchemas.withdrawals }, async request => {
+    const orders = await bank.ordersOf(holderOf(request), read => server.scan(request, read))
+    return {
+      orders: orders.map(({ order, count, publication, isRenamed }) => ({
+        order,
+        count,
+        publication,
+        recovered: isRenamed,
+      })),
+    }
+  })
   server.post<{ Body: { serials: readonly string[] } }>(
     '/tokens/state',
     { config: { access: ['user'], isScan: true }, schema: bankSchemas.tokenState, bodyLimit: bodyLimits.payment },
@@ -186,11 +182,12 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   )
   server.get<{ Querystring: { after?: string; payment?: string; newestBefore?: string } }>(
     '/transfers',
-    { config: { access: ['auditor'], isScan: true }, schema: bankSchemas.transfers },
+    { config: { access: ['auditor'] }, schema: bankSchemas.transfers },
     async request => {
       const { after, payment, newestBefore } = request.query
       const which = { after, payment, newestBefore: newestBefore === undefined ? undefined : Number(newestBefore) }
-      return { transfers: (await bank.transfersOf(callerOf(request), which)).map(signedToJson) }
+      const transfers = await bank.transfersOf(callerOf(request), which, read => server.scan(request, read))
+      return { transfers: transfers.map(signedToJson) }
     },
   )
 }

@@ -21,6 +21,9 @@ import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest,
  */
 export type Access = readonly (Role | 'self')[] | 'anyone'
 
+/** Runs the part of a request that reads, after its waits: see `scan`. */
+export type InTurn = <T>(read: () => Promise<T>) => Promise<T>
+
 declare module 'fastify' {
   interface FastifyContextConfig {
     access?: Access

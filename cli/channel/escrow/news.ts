@@ -1,10 +1,12 @@
 // Tells a party about its channels: those whose certified status changed above a height, in ledger order. Waiting
 // requests are answered as soon as something changes.
+
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { ChannelStatus } from '../../../proto/verdict.ts'
 import { decodeRecordVerdict } from '../../../proto/verdict.ts'
 import type { RecordAnswer } from '../../../proto/wire/client-messages.ts'
+import type { InTurn } from '../../shared/admission.ts'
 import { channelLimits } from '../limits.ts'
 import type { ChannelEvent, ChannelStore } from './store.ts'
 
@@ -37,7 +39,7 @@ export interface NewsRequest {
   /** Aborts when the caller hangs up. */
   readonly signal: AbortSignal
   /** Reads a page at the caller's cost: a full one takes as long as fifty other requests. */
-  readonly inTurn?: (read: () => Promise<ChannelNewsPage>) => Promise<ChannelNewsPage>
+  readonly inTurn?: InTurn
 }
 
 export class ChannelNews {
