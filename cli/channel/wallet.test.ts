@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import * as p2p from '../../node/p2p/host.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { Stall } from '../../node/testing/stall.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -53,6 +54,7 @@ import { closeChannel, openChannel, payChannel, showChannel, showChannels, withC
 import { type PayOptions, payIn } from './paying.ts'
 import { ChannelLedger } from './relays.ts'
 import { ChannelStore, openChannelStore } from './store.ts'
+import { ChannelVendor } from './vendor.ts'
 import { type ClientChannelShown, WalletChannels } from './wallet-channels.ts'
 
 const worlds: PartyWorld[] = []
@@ -392,6 +394,40 @@ describe('a channel of a wallet', () => {
     vi.spyOn(ChannelLedger.prototype, 'news').mockRejectedValue(new MupibError('timeout', 'later'))
     await pair.restartTill()
     await expect(openChannel(pair.whose, { channel })).rejects.toMatchObject({ code: 'already_settled' })
+  })
+
+  it('nor by one that hears of its close while it takes the offer again', async () => {
+    const pair = await Pair.start({ channels: { ...channelTerms, windowMs: 60_000 } })
+    const channel = await pair.open(100)
+    await (await (await offering(pair))())()
+    await pair.till.stop()
+    const { key, certificate } = openWalletHome(pair.dir)
+    const { channels } = pair.world.bank
+    await channels.close(channel, { form: 'client', index: 0, client: signClose(channel, 'client', 0, key) })
+    const store = await openChannelStore(openVendorHome(pair.world.net.dir, 'kiosk'))
+    await store.drop(channel)
+    await store.database.write([drop(actorKey(actorPrefixes.channelCertified, channel))], { sync: true })
+    await store.close()
+    // the news come while the till starts to listen for this offer
+    const [listening, heard] = [withResolvers(), withResolvers()]
+    const { news } = ChannelLedger.prototype
+    vi.spyOn(ChannelLedger.prototype, 'news').mockImplementation(function (this: ChannelLedger, ...asked) {
+      return listening.promise.then(() => news.apply(this, asked))
+    })
+    const { putCertified } = ChannelStore.prototype
+    vi.spyOn(ChannelStore.prototype, 'putCertified').mockImplementation(function (this: ChannelStore, ...given) {
+      return putCertified.apply(this, given).then(heard.resolve)
+    })
+    vi.spyOn(ChannelVendor.prototype, 'start').mockImplementationOnce(() => {
+      listening.resolve()
+      return heard.promise
+    })
+    await pair.restartTill()
+    const { terms, signatures } = channels.show(channel)
+    const accepted = pair.till.channels!.accept(certificate.facts, terms, signatures.client)
+    await expect(accepted.then(() => pair.till.channels!.show(channel))).rejects.toMatchObject({
+      code: 'already_settled',
+    })
   })
 
   it('stays known to a vendor that takes its offer again while it is forgetting it', async () => {
@@ -1358,6 +1394,17 @@ describe('a channel of a wallet', () => {
     const outcomes = await Promise.allSettled(offers.map(each => each()))
     expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(16)
     expect(await pair.till.channels!.list()).toHaveLength(16)
+  })
+
+  it("is signed by its vendor only once the client's certificate is on disk", async () => {
+    const offer = await (await offering(await Pair.start()))()
+    const { promise: stalled, resolve } = withResolvers<Stall>()
+    vi.spyOn(ChannelStore.prototype, 'putCertificate').mockImplementationOnce(function (this: ChannelStore, client) {
+      resolve(new Stall(this.database))
+      return this.putCertificate(client)
+    })
+    const signing = offer()
+    await (await stalled).holdsUp(signing)
   })
 
   it('keeps its place while it is being written, although a bad copy of its offer is refused', async () => {
