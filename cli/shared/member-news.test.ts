@@ -60,7 +60,7 @@ describe('news of members', () => {
       await news.refresh().finally(() => news.close())
     }
     expect(log.mock.calls.map(([{ code }]) => code)).toEqual(Array(4).fill('malformed'))
-    const bring = () => new LostTransfers(home, checks, new AbortController().signal, store).bring('bank', 1)
+    const bring = () => new LostTransfers(home, checks, new AbortController().signal, store).bring('bank', 1, 0)
     for (reply of [
       { hasRecovered: false },
       { booksUpTo: 1e300, hasRecovered: false },
