@@ -3,13 +3,17 @@ import * as fs from 'node:fs/promises'
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, expect, it, vi } from 'vitest'
+import { openLevelDatabase } from '../../node/storage/level-database.ts'
+import { Stall } from '../../node/testing/stall.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
-import { toHex } from '../../proto/bytes.ts'
+import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { signStatement } from '../../proto/statements.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { transactionsOf } from '../auditor/store.ts'
+import * as timers from '../shared/timers.ts'
+import { rekey } from '../testing/auditor.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
 import { keepCopy, payWith, restoreCopy, weighNextRefusal } from '../testing/homes.ts'
 import { PartyWorld } from '../testing/party-world.ts'
@@ -156,6 +160,24 @@ it('as an old copy from before the move, does not spend again what waits at the 
   await expect(copy.pay(newspaper(1n))).rejects.toMatchObject({ code: 'store_behind' })
   await eventually(() => copy.checkRestored(), 10_000)
   expect(copy.balance()).toMatchObject({ tokens: 2, unchecked: 1 })
+})
+
+it('nor if the first has a new key, and storing that takes longer than the wallet waits for it', async () => {
+  const { first, kiosk, wallet } = await setUp()
+  await wallet.close()
+  keepCopy(wallet.home.store)
+  await payAndClose(await world.wallet('alice'), kiosk.till)
+  restoreCopy(wallet.home.store)
+  await world.restartAuditor(() => rekey(world, first.home, false))
+  const database = await openLevelDatabase(wallet.home.store, { genesisHash: bytesOfHex(wallet.home.network) })
+  const copy = await world.wallet('alice', 0, { auditor: 'auditor-2' }, database)
+  const stall = new Stall(database)
+  // its patience ends when the write begins, and never after that
+  vi.spyOn(timers, 'atMost')
+    .mockImplementation((_, asked) => asked)
+    .mockImplementationOnce((_, asked) => Promise.race([asked, stall.reached()]))
+  const paying = copy.pay(newspaper(1n))
+  await expect(stall.holdsUp(paying)).rejects.toMatchObject({ code: 'store_behind' })
 })
 
 it('pays there while the first is away, and then has no more questions for that', async () => {

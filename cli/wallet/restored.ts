@@ -5,6 +5,7 @@
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'
+import type { MemberRole } from '../shared/actor-home.ts'
 import { FieldReader } from '../shared/config.ts'
 import { partsOf } from '../shared/parts.ts'
 import { readSignedParts } from '../shared/payment.ts'
@@ -18,6 +19,10 @@ import type { WalletContext, WalletHome } from './wallet.ts'
 /** A payment needs neither the bank nor a former auditor, so it waits no longer than this for them, in milliseconds. */
 const patienceMs = 1_000
 
+/** Counts the certificates and revocations of a member that the wallet knows of. */
+const keyChangesOf = ({ members }: WalletHome, role: MemberRole, name: string): number =>
+  (members.find(role, name)?.certificates.length ?? 0) + members.revokedCount(name)
+
 /**
  * Asks auditor and bank whether this wallet has paid or returned something that its store lacks. If so, the store is
  * an old copy, and all tokens that it considers free become unchecked. Throws `store_behind` in that case, and what
@@ -27,8 +32,11 @@ export async function refuseOldCopy(context: WalletContext): Promise<void> {
   const { home, book, news } = context
   const { bank, auditor } = home.own
   const former = book.formerAuditor
-  const revoked = (): number => home.members.revokedCount(bank) + home.members.revokedCount(auditor)
-  const revokedBefore = revoked()
+  const keyChanges = (): number =>
+    keyChangesOf(home, 'bank', bank) +
+    keyChangesOf(home, 'auditor', auditor) +
+    (former ? keyChangesOf(home, 'auditor', former) : 0)
+  const changesBefore = keyChanges()
   const atBank = lacksReturn(context)
   const atAuditor = lacksPayment(context, auditor)
   const [hasPaid, hasPaidBefore, hasReturned] = await Promise.all([
@@ -37,8 +45,8 @@ export async function refuseOldCopy(context: WalletContext): Promise<void> {
     atMost(patienceMs, atBank),
     news.refresh(),
   ])
-  // a thief may have been faster than the news
-  if (revoked() > revokedBefore) return refuseOldCopy(context)
+  // a thief may have been faster than the news, and an answer under a new key may have waited too long for them
+  if (keyChanges() > changesBefore) return refuseOldCopy(context)
   // the auditor's failure is thrown only now, so that it cannot hide what the others found
   if (!hasPaid && !hasPaidBefore && !hasReturned) return void (await atAuditor)
   const unchecked = await book.doubt(Date.now())
