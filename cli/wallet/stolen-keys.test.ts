@@ -3,6 +3,7 @@
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { Stall } from '../../node/testing/stall.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
@@ -124,6 +125,16 @@ describe('with the key of the bank', () => {
     expect(outcomes).toMatchObject([{ entry: { digest: first!.entry.digest, refunded: 10 } }])
     expect(await wallet.account()).toMatchObject({ balance: '10' })
     expect((await wallet.recover()).outcomes).toEqual([])
+  })
+
+  it('also if that answer is still being written when the wallet hears of the revocation', async () => {
+    const stall = Stall.after(wallet.book.store, confirmReturns(10))
+    const returning = wallet.returnTokens()
+    await stall.reached()
+    await world.replaceBankKey()
+    await wallet.account()
+    await Promise.all([returning, stall.holdsUp(wallet.recover())])
+    expect(await wallet.account()).toMatchObject({ balance: '10' })
   })
 
   it.each([10, 4])('refuses a return for %i used tokens: they go back, and never become free', async count => {

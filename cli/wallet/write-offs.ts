@@ -30,6 +30,7 @@ export async function reviewWriteOffs(context: WalletContext): Promise<void> {
 }
 
 async function reviewAt(context: WalletContext, { bank, revoked }: BanksWord): Promise<void> {
+  await context.book.written()
   const due = await context.book.store.writeOffs({ bank, revoked })
   await sendParts(partsOf(due, 1), ([writeOff]) => review(context, writeOff!, revoked))
 }
