@@ -1,6 +1,7 @@
 // An auditor whose store lacks payments and no blocks, so that only a bank or a till can tell.
 import { afterEach, beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest'
-import { eventually } from '../../node/testing/waiting.ts'
+import { Stall } from '../../node/testing/stall.ts'
+import { eventually, until } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { type Authorization, signStatement } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
@@ -9,12 +10,13 @@ import type { Bank } from '../bank/bank.ts'
 import { statementToText } from '../shared/authorization.ts'
 import { MemberNews } from '../shared/member-news.ts'
 import { endMember, openAccount } from '../testing/bank.ts'
-import { keepCopy, restoreCopy, wipe, writeHome } from '../testing/homes.ts'
+import { keepCopy, payWith, restoreCopy, wipe, writeHome } from '../testing/homes.ts'
 import { PartyWorld, type ServedTill } from '../testing/party-world.ts'
 import { VendorStore } from '../vendor/store.ts'
 import type { PaymentEntry } from '../wallet/entries.ts'
 import type { Wallet } from '../wallet/wallet.ts'
 import { Auditor } from './auditor.ts'
+import * as paidTransfers from './paid-transfers.ts'
 import { tokenStates } from './token-state.ts'
 
 let world: PartyWorld
@@ -205,7 +207,10 @@ it('starts although a thief has had a payment paid that it had rejected', async 
 
 it('takes an empty store for a new one once the bank is back, so that tills bring their sales', async () => {
   await restartWithoutBank(wipe)
+  const { context } = auditor
+  const stall = Stall.after(context.store, vi.spyOn(context.store, 'putRecovery'))
   bankIsBack()
+  await stall.holdsUp(until(() => context.uncheckedUpTo === 0))
   await isChecked()
   expect(auditor.context.store.recoveredAt()).toBeGreaterThan(0)
 })
@@ -232,6 +237,43 @@ it('puts no lost payment into a block once it has called its tokens unused', asy
   await world.till('kiosk')
   await eventually(() => expect(auditor.context.store.payments.presented(digest)).toBeDefined(), 15_000)
   expect(auditor.status()).toMatchObject({ queued: 0 })
+})
+
+describe('while it is writing down that its store is old', () => {
+  /** Shows the auditor an approval that its store lacks. */
+  function hearOf({ authorization }: PaymentEntry): Promise<void> {
+    const statement = { ...authorization!.statement, payload: 'ab'.repeat(32) }
+    const heard = auditor.storeCheck.hear('kiosk', statementToText(signStatement(statement, auditor.home.key)))
+    return expect(heard).rejects.toMatchObject({ code: 'stopped' })
+  }
+
+  it('frees no tokens', async () => {
+    const entry = await buy(3n)
+    const { key, network, certificate } = wallet.home
+    const unknown = payWith(network, key, entry.payment.tokens, { deadline: Date.now() - 1 })
+    const stall = new Stall(auditor.context.store)
+    const heard = hearOf(entry)
+    const asked = auditor.intake.inquire(unknown, certificate).catch(({ code }) => code)
+    await stall.holdsUp(heard)
+    expect(await asked).toBe('too_early')
+  })
+
+  it('does not let a bank that knows of nothing undo that', async () => {
+    await restartWithoutBank(asItIs)
+    const entry = await buy(3n)
+    await restartWithoutBank(wipe)
+    const stall = new Stall(auditor.context.store)
+    const heard = hearOf(entry)
+    const asked = vi.spyOn(paidTransfers, 'newestTransfers')
+    onTestFinished(() => asked.mockRestore())
+    bankIsBack()
+    const { calls, settledResults } = asked.mock
+    await until(
+      () => calls.filter(([, , bank], at) => bank === 'bank' && settledResults[at]?.type === 'fulfilled').length > 1,
+    )
+    await stall.holdsUp(heard)
+    await expect(world.restartAuditor(asItIs)).rejects.toMatchObject(behind)
+  })
 })
 
 describe('with a till as the only witness', () => {

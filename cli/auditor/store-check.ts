@@ -36,6 +36,8 @@ export class StoreCheck {
   readonly #asking: Promise<void>[] = []
   /** False after a start with a recovery, which has dealt with every earlier store, whatever dates that has signed. */
   #isInDoubt = false
+  /** True from the proof of a loss on. The auditor goes on until that is written down. */
+  #isBehind = false
 
   constructor(context: Context, checks: CertificateChecks) {
     this.#context = context
@@ -79,6 +81,7 @@ export class StoreCheck {
     const since = store.uncheckedSince()
     // what was signed since then may hide the lost ones
     if (!(await this.#ask(home.own.bank, since === undefined ? [anyTime] : [since, anyTime]))) return false
+    if (this.#isBehind) return true
     const operations = [
       ...(since === undefined ? [] : [store.putUncheckedSince(undefined)]),
       // a bank that answers has about the same clock, so this refuses no payments for long
@@ -86,7 +89,7 @@ export class StoreCheck {
       ...this.#putUnasked(),
     ]
     if (operations.length > 0) await context.write([{ operations }])
-    context.uncheckedUpTo = 0
+    if (!this.#isBehind) context.uncheckedUpTo = 0
     return true
   }
 
@@ -117,6 +120,8 @@ export class StoreCheck {
   /** Writes the loss down, or the next start would go ahead if its witness is away then. */
   async #noteBehind(what: string): Promise<MupibError> {
     const { store } = this.#context
+    this.#isBehind = true
+    this.#context.uncheckedUpTo = anyTime
     await this.#context.write([{ operations: [store.putRecovery({ at: store.recoveredAt(), isComplete: false })] }])
     return behind(what)
   }
