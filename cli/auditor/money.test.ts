@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { Stall } from '../../node/testing/stall.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -562,6 +563,27 @@ describe('money', () => {
     await eventually(() => expect(redeem).toHaveBeenCalled(), 5_000)
     await auditor.flush()
     expect(redeem).toHaveBeenCalledOnce()
+  })
+
+  it("also if that bank's very first reply was still being written then", async () => {
+    await started()
+    const other = await world.addBank('bank-2')
+    await openAccount(other, world.net, 'auditor', 'auditor', 0, keyOf('auditor'))
+    const identity = await openAccount(other, world.net, 'user', 'carol', 1)
+    const { tokens } = await other.issueFinal({ holder: identity.key.publicKey, count: 1 })
+    const auditor = await open({ limits: { banks: { 'bank-2': '100' } } })
+    const { store, money, home } = auditor.context
+    const [noted, redeem] = [vi.spyOn(money, 'putBankStart'), vi.spyOn(other, 'redeem')]
+    const stall = new Stall(store, () => noted.mock.calls.some(([bank]) => bank === 'bank-2'))
+    await world.buy(auditor, { identity, tokens, key: toHex(identity.key.publicKey) }, tokens)
+    await auditor.queues.flush()
+    await stall.reached()
+    const { certificate } = await identify(world.net, 'bank', 'bank-2', keyOf('stolen key'))
+    admit(world.net, certificate, 1n)
+    revoke(world.net, certificate.facts.fingerprint)
+    await until(() => home.members.revokedCount('bank-2') > 0)
+    stall.end()
+    await eventually(() => expect(redeem).toHaveBeenCalledTimes(2), 5_000)
   })
 
   it('stays due over several starts while the bank is away', async () => {

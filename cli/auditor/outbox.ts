@@ -93,7 +93,8 @@ export class Outbox implements Sender {
         transfers: this.#transfers.of(bank).repeats.size,
         redemptions: this.#redemptions.of(bank).repeats.size,
       }),
-      reopen: (...given) => this.#reopen(...given),
+      // a bank is known from this write on, and its key may have been revoked meanwhile
+      reopen: (...given) => this.#reopen(...given).then(() => this.noteMembers()),
     })
     this.#last = { transfer: this.#transfers.newest, redemption: this.#redemptions.newest }
   }
