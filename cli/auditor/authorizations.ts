@@ -61,7 +61,7 @@ export class Authorizations {
     const { promise: stored, resolve: isStored } = withResolvers()
     this.#recent.set(payload, { authorization, stored })
     const done = (): void => {
-      if (this.#recent.get(payload)?.authorization === authorization) this.#recent.delete(payload)
+      if (this.#recent.get(payload)?.stored === stored) this.#recent.delete(payload)
       isStored()
       this.#context.newest.payment(payload)
       if (answer === 'pending') return

@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { Stall } from '../../node/testing/stall.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type AnswerName, signStatement, statementToJson } from '../../proto/statements.ts'
@@ -156,6 +157,15 @@ it('does not let a vendor use up the room of a user by showing an approval again
   await Promise.all([show(), show()])
   await show()
   expect(counted).toHaveBeenCalledOnce()
+})
+
+it('answers a repeat only once the approval is noted, although its own answer was stored before', async () => {
+  await recover()
+  const stall = Stall.after(store, vi.spyOn(auditor.context.store.payments, 'putAuthorization'))
+  const [declined, first] = [show('pending'), show()]
+  await stall.step()
+  await declined
+  expect(await stall.holdsUp(show())).toEqual(await first)
 })
 
 it('keeps a cancellation, against a ruling in progress and when the approval is shown again', async () => {
