@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { Stall } from '../../node/testing/stall.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
@@ -486,6 +487,21 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     expect(await present()).toBe('approved')
     await second.flush()
     expect(decidedPayloads().get(digest)).toBe(1)
+  })
+
+  it('and a vendor is paid who comes while the lost block is being written', async () => {
+    const { second, digest, present, takenUp } = await withLateBlock(6)
+    const { store, money } = second.context
+    const stall = Stall.after(store, vi.spyOn(store, 'putBlockAnswer'))
+    world.net.ledger.release()
+    await stall.reached()
+    const told = present().catch(({ code }) => code)
+    stall.end()
+    await takenUp()
+    // a till that has an approval does not ask again
+    expect([await told, money.settlement(digest)!.transfer]).toEqual(['rate_limited', undefined])
+    expect(await present()).toBe('approved')
+    expect(money.settlement(digest)!.transfer).toBeDefined()
   })
 
   it('nor one of its own that is still being written when a lost block is decided', async () => {

@@ -3,10 +3,12 @@
 
 import type { Database, WriteOp } from '../../node/storage/database.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
+import { MupibError } from '../../proto/errors.ts'
 import type { TrustTerms } from '../../proto/records.ts'
 import type { ActorHome } from '../shared/actor-home.ts'
 import { LedgerShares } from '../shared/ledger-shares.ts'
 import type { PartyLog } from '../shared/party-log.ts'
+import type { PresentedPayment } from '../shared/payment.ts'
 import { MoneyStore } from './money-store.ts'
 import { Newest } from './purchases.ts'
 import type { EarlyChecking } from './rules.ts'
@@ -88,6 +90,14 @@ export class Context {
   /** Resolves once everything written so far is on disk, so that it can be read there as well. */
   written(): Promise<void> {
     return this.#lastWrite
+  }
+
+  /** Throws `too_early` if a lost store may have approved the payment, so that its tokens must not be freed. */
+  checkUnanswered({ time }: PresentedPayment): void {
+    if (time <= this.uncheckedUpTo)
+      throw new MupibError('too_early', "the payment is not known here, and the auditor's store may be an old copy", {
+        hint: `ask again when ${this.home.own.bank} is back`,
+      })
   }
 
   /** In milliseconds since 1970, by the clock as it is now: it may have been wrong then. */

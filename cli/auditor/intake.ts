@@ -36,6 +36,7 @@ import type { Queues } from './queues.ts'
 import { timeRefusal } from './rules.ts'
 import type { Settling } from './settling.ts'
 import { transactionsOf } from './store.ts'
+import { openPaymentsIn } from './user-queue.ts'
 
 /** How long a long poll waits for the verdict, in milliseconds. */
 export const waitMsMax = 30_000
@@ -121,7 +122,7 @@ export class Intake {
     if (!lost?.approval) this.#checkNew(payment)
     if (lost && !lost.approval) this.#checkAskedAgain(presented)
     // with an answer in the store, the bank's transfer would no longer reveal an old copy
-    if (lost?.isDoubted && payment.time > this.#context.store.recoveredAt()) this.#checkUnanswered(payment)
+    if (lost?.isDoubted && payment.time > this.#context.store.recoveredAt()) this.#context.checkUnanswered(payment)
     // a revoked certificate may have been issued in error, and must not block the keys that it claims to replace
     if (!this.#context.home.members.isDead(user.facts.fingerprint)) this.#parts.queues.introduce(user)
     if (lost) this.#lost.take(digest, lost, presented, this.#keptOf(presented, vendor), vendor)
@@ -189,15 +190,6 @@ export class Intake {
       throw new MupibError('too_early', "the payment is dated ahead of this auditor's clock", { field: 'time' })
   }
 
-  /** Throws `too_early` if a lost store may have approved the payment, so that its tokens must not be freed. */
-  #checkUnanswered({ time }: PresentedPayment): void {
-    const { home, uncheckedUpTo } = this.#context
-    if (time <= uncheckedUpTo)
-      throw new MupibError('too_early', "the payment is not known here, and the auditor's store may be an old copy", {
-        hint: `ask again when ${home.own.bank} is back`,
-      })
-  }
-
   /**
    * Throws `too_early` for a request from before this start. Anybody may have recorded it, and its vendor may hold an approval by
    * now, from a store that is lost. A vendor that has none asks again.
@@ -212,13 +204,15 @@ export class Intake {
     const { store, home } = this.#context
     const facts = factsOf(payment, home.members)
     if (timeRefusal(facts, Date.now())) {
-      this.#checkUnanswered(payment)
+      this.#context.checkUnanswered(payment)
       this.#checkAskedAgain(presented)
     }
     const { findings, authorizations, queues } = this.#parts
     const kept = this.#keptOf(presented, vendor)
     const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
     const reason = staticRefusal(payment, home) ?? (this.#hasAccount(payment) ? undefined : 'no_account')
+    // a lost store may have known the user
+    if (reason === 'no_account') this.#context.checkUnanswered(payment)
     if (reason !== undefined) {
       const changes = [keep, authorizations.rule(digest, { answer: 'declined', reason })]
       if (reason === 'wrong_auditor') changes.push(findings.presented(reason, digest, vendor.name, kept))
@@ -263,7 +257,7 @@ export class Intake {
     if (auditor !== this.#context.home.name) refuse('bad_input', `the payment is for ${auditor}`, 'auditor')
     if (!this.#parts.authorizations.known(digest)) {
       this.#checkNew(payment)
-      this.#checkUnanswered(payment)
+      this.#context.checkUnanswered(payment)
       const { store, salesWindow } = this.#context
       // its vendor may have it from a store that is lost
       const isLost = payment.time <= store.recoveredAt()
@@ -281,6 +275,15 @@ export class Intake {
 
   /** Returns a user's most recently signed payment among those known here. */
   async newestOf(user: Uint8Array): Promise<SignedParts | undefined> {
+    // an old copy of the wallet would spend the tokens of one that is still being written
+    const queue = this.#parts.queues.state(toHex(user))
+    const open = queue ? openPaymentsIn(queue).map(({ payment }) => payment.payment) : []
+    const stored = await this.#newestStored(user)
+    const [newer] = open.filter(({ time }) => !stored || time > stored.time).sort((a, b) => b.time - a.time)
+    return newer ? signedParts(this.#context.home.network, newer) : stored
+  }
+
+  async #newestStored(user: Uint8Array): Promise<SignedParts | undefined> {
     const { store, home } = this.#context
     for await (const mark of store.payments.marksOf(user)) {
       const presented = store.payments.presented(mark.digest)?.payment

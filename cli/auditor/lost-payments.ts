@@ -109,14 +109,16 @@ export class LostPayments {
 
   /**
    * Returns what happens to a payment that a lost store may have answered and whose vendor has not presented it again
-   * yet; undefined for all others.
+   * yet; undefined for all others. Throws `rate_limited`.
    */
   find(digest: Digest, { payment, shown }: Presented, vendor: Certificate): LostPayment | undefined {
-    const { authorizations, settling } = this.#parts
+    const { authorizations, settling, queues } = this.#parts
     const known = authorizations.known(digest)
     // the ledger or the bank has shown this
     if (known?.statement.answer === 'approved') {
       if (!settling.isUnclaimed(digest)) return undefined
+      // what follows reads the store, which lacks a lost block until it is taken up
+      queues.checkKnown(toHex(payment.holder))
       // a vendor that has delivered must not lose its claim, and one that only says so is not paid by that
       if (!isApproval(shown?.authorization) && this.#isBait(known, payment, vendor))
         return { approval: undefined, isOpen: false }

@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { Database } from '../../node/storage/database.ts'
 import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { Stall } from '../../node/testing/stall.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { withResolvers } from '../../node/with-resolvers.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -17,8 +18,10 @@ import { openAccount } from '../testing/bank.ts'
 import { altered } from '../testing/homes.ts'
 import { kept } from '../testing/stores.ts'
 import type { Auditor } from './auditor.ts'
+import type { AuditorSettings } from './context.ts'
 import { MoneyStore } from './money-store.ts'
 import { queueLimits } from './queues.ts'
+import { booksJson } from './reports.ts'
 
 let world: AuditorWorld
 let first: Auditor
@@ -83,14 +86,13 @@ it('a block is submitted only once it is on disk', async () => {
   first = await world.auditorAt(first.home, kept(store))
   world.onClose(() => first.close())
   await world.buy(first, user, user.tokens.slice(0, 1))
-  const disk = withResolvers()
-  const write = store.write.bind(store)
-  const writing = vi.spyOn(store, 'write').mockImplementation((...batch) => disk.promise.then(() => write(...batch)))
+  const stall = new Stall(store)
   const submit = vi.spyOn(await connect.mock.results[0]!.value, 'submit')
   const flushed = first.queues.flush()
-  await until(() => first.queues.state(user.key)!.block && writing.mock.calls.length > 0)
+  await until(() => first.queues.state(user.key)!.block)
+  await stall.reached()
   const early = submit.mock.calls.length
-  disk.resolve()
+  stall.end()
   await flushed
   expect([early, submit.mock.calls.length]).toEqual([0, 1])
 })
@@ -347,6 +349,69 @@ it('an unchecked store gives the true answer where no lost store can have given 
   ledger.release()
   const answers = await Promise.all([inTime, invalid, newer].map(({ digest }) => lastAnswer(first, digest)))
   expect(answers).toEqual(['approved', 'declined invalid_tokens', 'declined deadline_passed'])
+})
+
+/** Starts the auditor again while its bank is away, so that its store stays unchecked. */
+async function restartUnchecked(settings: Partial<AuditorSettings> = {}): Promise<void> {
+  await first.close()
+  world.address('bank', 'http://127.0.0.1:9')
+  first = await world.auditorAt({ ...first.home, own: { ...first.home.own, ...settings } }, kept(store))
+  world.onClose(() => first.close())
+}
+
+it('and no other reason than its loss for an older payment that it holds and is still writing', async () => {
+  const time = Date.now()
+  await closeBlock()
+  await restartUnchecked()
+  const stall = new Stall(store)
+  const late = world.buy(first, user, user.tokens.slice(6, 7), { time, details: { deadline: Date.now() + 20_000 } })
+  skipTime(20_001)
+  world.net.ledger.release()
+  await until(() => first.queues.state(user.key)!.held.length === 0)
+  expect(await lastAnswer(first, (await stall.holdsUp(late)).digest)).toBe('declined store_lost')
+})
+
+it.each([
+  ['no_account', { requiresAccount: true }],
+  ['bank_limit', { bankLimits: new Map([['bank', 1n]]) }],
+])('an unchecked store does not free the tokens of an older payment with %s', async (reason, settings) => {
+  const [time, tokens] = [Date.now(), user.tokens.slice(0, 2).map(altered)]
+  await restartUnchecked({ requiresAccount: false, ...settings })
+  await expect(world.buy(first, user, tokens, { time })).rejects.toMatchObject({ code: 'too_early' })
+  await until(() => Date.now() > first.context.uncheckedUpTo)
+  expect((await world.buy(first, user, tokens)).said).toBe(`declined ${reason}`)
+})
+
+it('an old copy of a wallet is told of a payment that is still being written', async () => {
+  world.onClose(() => first.close())
+  const { payment } = await world.buy(first, user, user.tokens.slice(0, 1))
+  const stall = new Stall(store)
+  const buying = world.buy(first, user, user.tokens.slice(1, 2), { time: payment.time + 1 })
+  const newest = await first.intake.newestOf(user.identity.key.publicKey)
+  await stall.holdsUp(buying)
+  expect(newest).toMatchObject({ time: payment.time + 1 })
+})
+
+it('a flush ends only once its verdict is on disk, although an earlier write finds the queue through', async () => {
+  world.onClose(() => first.close())
+  await closeBlock()
+  const flushed = first.queues.flush()
+  const stall = new Stall(first.context.store)
+  const buying = world.buy(first, user, user.tokens.slice(6, 7))
+  world.net.ledger.release()
+  await until(() => first.queues.state(user.key)!.last.number === 1)
+  await stall.step()
+  await Promise.all([stall.holdsUp(flushed), buying])
+})
+
+// A ruling may change one of its payments while its verdict is being written.
+it("an open block's books stay due to be made again", async () => {
+  world.onClose(() => first.close())
+  await closeBlock()
+  const { money, store: rows } = first.context
+  await rows.write([1, 2].map(number => money.putStaleBooks(user.key, number, true)))
+  await booksJson(first)
+  expect(await money.staleBooks()).toEqual([{ user: user.key, number: 1 }])
 })
 
 it('such a copy stops once its bank shows the transfer, and a recovery books that', async () => {

@@ -176,8 +176,8 @@ export class Queues {
 
   /**
    * Queues a payment, or restores one that a lost store had approved. Writes what `more` returns together with the
-   * decision. Throws `rate_limited` if too many payments wait already, or the user has had too much put on the ledger;
-   * it does not call `more` then.
+   * decision. Throws `rate_limited` if too many payments wait already, or the user has had too much put on the ledger,
+   * and `too_early` in place of a refusal that a lost store may contradict; it does not call `more` then.
    */
   place(
     name: string,
@@ -190,6 +190,9 @@ export class Queues {
     const user = this.#user(name)
     const { nextSequence } = user.state
     const effects = this.#apply(user, { type, ...payment, now: Date.now() })
+    // such a refusal has not changed the queue
+    if (effects.some(effect => effect.type === 'answer' && effect.refused === payment.payment))
+      this.#context.checkUnanswered(payment.payment.payment)
     const isFull = effects.some(effect => effect.type === 'full')
     const isNew = nextSequence === 0 && user.state.nextSequence > 0 && user.state.last.number === 0
     this.#perform(user, [...(isFull ? [] : more()), ...(isNew ? [this.#keepUser(user)] : [])], effects)
@@ -289,11 +292,10 @@ export class Queues {
    * Declines a held payment as `store_lost` while the store may be an old copy. A lost store may have approved it, and
    * any other reason would be evidence beside that approval.
    */
-  #safeAnswer({ digest, answer }: Effect<TakenPayment> & { type: 'answer' }): AuthorizationParts {
-    const { store, uncheckedUpTo } = this.#context
-    if (uncheckedUpTo === 0 || answer.answer !== 'declined' || answer.block !== undefined) return answer
-    const held = store.payments.presented(digest)
-    return held && held.payment.time <= uncheckedUpTo ? { ...answer, reason: storeLost } : answer
+  #safeAnswer({ answer, refused }: Effect<TakenPayment> & { type: 'answer' }): AuthorizationParts {
+    const { uncheckedUpTo } = this.#context
+    const mayBeApproved = refused && uncheckedUpTo > 0 && refused.payment.time <= uncheckedUpTo
+    return mayBeApproved ? { ...answer, reason: storeLost } : answer
   }
 
   async #submit(user: User, record: SignedRecord<TokenBlock>): Promise<void> {

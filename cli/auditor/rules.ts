@@ -143,7 +143,8 @@ export type Effect<P> =
   | { readonly type: 'keep'; readonly payment: OpenPayment<P> }
   /** The payment was decided or declined, so it is no longer open. */
   | { readonly type: 'drop'; readonly payment: OpenPayment<P> }
-  | { readonly type: 'answer'; readonly digest: Digest; readonly answer: Answer }
+  /** `refused` is the payment, if it is declined without a verdict. */
+  | { readonly type: 'answer'; readonly digest: Digest; readonly answer: Answer; readonly refused?: P }
   /** The payment is due to its vendor from now on, whatever the verdict on its tokens. */
   | { readonly type: 'settle'; readonly payment: OpenPayment<P> }
   | { readonly type: 'submit'; readonly block: OpenBlock<P> }
@@ -236,7 +237,7 @@ const isAwaiting = <P>({ block, awaitsTrust }: UserState<P>): boolean => block !
 function present<P>(state: UserState<P>, event: NewPayment<P>, credit: Credit<P>): Step<P> {
   const { digest, facts, payment, now } = event
   const reason = refusalOf(state, facts, now, credit)
-  if (reason) return { state, effects: [{ type: 'answer', digest, answer: { answer: 'declined', reason } }] }
+  if (reason) return { state, effects: [decline(event, reason)] }
   const open: OpenPayment<P> = { sequence: state.nextSequence, digest, facts, payment }
   const numbered = { ...state, nextSequence: state.nextSequence + 1 }
   const keep: Effect<P> = { type: 'keep', payment: open }
@@ -395,9 +396,16 @@ function rejectHeld<P>(state: UserState<P>): Step<P> {
   return { state: { ...state, held: [] }, effects }
 }
 
+const decline = <P>({ digest, payment }: Omit<OpenPayment<P>, 'sequence'>, reason: RefusalReason): Effect<P> => ({
+  type: 'answer',
+  digest,
+  answer: { answer: 'declined', reason },
+  refused: payment,
+})
+
 const rejection = <P>(open: OpenPayment<P>, reason: RefusalReason): Effect<P>[] => [
   { type: 'drop', payment: open },
-  { type: 'answer', digest: open.digest, answer: { answer: 'declined', reason } },
+  decline(open, reason),
 ]
 
 /** Q5, then whatever is due. */

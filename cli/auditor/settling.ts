@@ -218,10 +218,15 @@ export class Settling {
     return {
       operations,
       done: () => {
-        if (this.#recent.get(settlement.payload) === settlement) this.#recent.delete(settlement.payload)
+        this.#leaveToStore(settlement)
         done?.()
       },
     }
+  }
+
+  /** Forgets a settlement that is on disk by now, unless a newer one is being written. */
+  #leaveToStore(settlement: Settlement): void {
+    if (this.#recent.get(settlement.payload) === settlement) this.#recent.delete(settlement.payload)
   }
 
   /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. `lost` is for a lost store's. */
@@ -229,10 +234,11 @@ export class Settling {
     const redemptions = this.#redemptionsOf(decided).map(redemption => this.#redeem(redemption, lost !== undefined))
     // a thief can make up tokens in any bank's name for which nobody is charged
     const books = [...(lost?.mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
-    for (const { payload } of decided.transactions) this.#recent.delete(payload)
+    const settled = decided.transactions.flatMap(({ payload }) => this.#recent.get(payload) ?? [])
     return {
       operations: [...books, ...redemptions.flatMap(({ operations }) => operations)],
       done: () => {
+        for (const settlement of settled) this.#leaveToStore(settlement)
         for (const { done } of redemptions) done?.()
       },
     }
@@ -266,7 +272,8 @@ export class Settling {
     const { store, money } = this.#context
     const operations = [money.putStaleBooks(user, number, false)]
     const kept = store.blockAnswer(user, number)
-    if (!kept) return { operations }
+    // the verdict on an open block may be on its way to the disk, with books from before the change
+    if (!kept) return { operations: store.block(user, number) ? [] : operations }
     const { header, recordLeaf } = kept.answer
     const { record } = decodeRecordVerdict(recordLeaf)
     const transactions = bookedOf(kept)

@@ -26,8 +26,9 @@ export interface User {
 }
 
 /** Returns the payments that no block has decided yet. */
-export const openIn = ({ block, queue, held }: QueueState): Digest[] =>
-  [...(block?.payments ?? []), ...queue, ...held].map(({ digest }) => digest)
+export const openPaymentsIn = ({ block, queue, held }: QueueState) => [...(block?.payments ?? []), ...queue, ...held]
+
+export const openIn = (state: QueueState): Digest[] => openPaymentsIn(state).map(({ digest }) => digest)
 
 /** Ends the flushes whose payments are decided, and all of them after a refusal. */
 export function endFlushes(user: User): void {
