@@ -1,17 +1,17 @@
 // Stores for tests that stop a party and open it again on what it has written.
-import { setTimeout as pause } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import type { Database } from '../../node/storage/database.ts'
 import { MupibError } from '../../proto/errors.ts'
 
-/** Returns a store that remains open when its users close it. */
+/** Returns a store that remains open when its users close it. As on disk, a write cannot be read back at once. */
 export const kept = (database: Database): Database => ({
   get: key => database.get(key),
   has: key => database.has(key),
   iterate: options => database.iterate(options),
-  write: (ops, options) => database.write(ops, options),
+  write: (ops, options) => nextTurn().then(() => database.write(ops, options)),
   compact: range => database.compact(range),
   approximateSize: () => database.approximateSize(),
-  close: async () => {},
+  close: () => nextTurn(),
 })
 
 const deathMs = 40
