@@ -396,10 +396,13 @@ describe('a channel of a wallet', () => {
     await expect(openChannel(pair.whose, { channel })).rejects.toMatchObject({ code: 'already_settled' })
   })
 
-  it('nor by one that hears of its close while it takes the offer again', async () => {
+  /** Restarts the till without a channel that its client has closed. It gets no news before `tell`, and does not listen yet. */
+  async function withForgottenClose() {
     const pair = await Pair.start({ channels: { ...channelTerms, windowMs: 60_000 } })
     const channel = await pair.open(100)
-    await (await (await offering(pair))())()
+    // an offer makes the till follow the news
+    const offerAnother = await (await offering(pair))()
+    await offerAnother()
     await pair.till.stop()
     const { key, certificate } = openWalletHome(pair.dir)
     const { channels } = pair.world.bank
@@ -408,26 +411,39 @@ describe('a channel of a wallet', () => {
     await store.drop(channel)
     await store.database.write([drop(actorKey(actorPrefixes.channelCertified, channel))], { sync: true })
     await store.close()
-    // the news come while the till starts to listen for this offer
-    const [listening, heard] = [withResolvers(), withResolvers()]
+    const { promise: told, resolve: tell } = withResolvers()
     const { news } = ChannelLedger.prototype
     vi.spyOn(ChannelLedger.prototype, 'news').mockImplementation(function (this: ChannelLedger, ...asked) {
-      return listening.promise.then(() => news.apply(this, asked))
+      return told.then(() => news.apply(this, asked))
     })
-    const { putCertified } = ChannelStore.prototype
-    vi.spyOn(ChannelStore.prototype, 'putCertified').mockImplementation(function (this: ChannelStore, ...given) {
-      return putCertified.apply(this, given).then(heard.resolve)
-    })
-    vi.spyOn(ChannelVendor.prototype, 'start').mockImplementationOnce(() => {
-      listening.resolve()
-      return heard.promise
-    })
+    const resumed = vi.spyOn(ChannelStore.prototype, 'unsettled').mock.contexts as ChannelStore[]
     await pair.restartTill()
+    const till = pair.till.channels!
     const { terms, signatures } = channels.show(channel)
-    const accepted = pair.till.channels!.accept(certificate.facts, terms, signatures.client)
-    await expect(accepted.then(() => pair.till.channels!.show(channel))).rejects.toMatchObject({
-      code: 'already_settled',
+    const offer = () => till.accept(certificate.facts, terms, signatures.client)
+    return { channel, till, store: resumed[0]!, tell, offer }
+  }
+
+  it('nor by one that hears of its close while it starts to listen for the offer', async () => {
+    const { channel, store, tell, offer } = await withForgottenClose()
+    vi.spyOn(ChannelVendor.prototype, 'start').mockImplementationOnce(() => {
+      tell()
+      return until(() => store.certified(channel))
     })
+    await expect(offer()).rejects.toMatchObject({ code: 'already_settled' })
+  })
+
+  it('nor by one that takes the offer while it is writing the close', async () => {
+    const { channel, till, store, tell, offer } = await withForgottenClose()
+    const stall = Stall.after(store.database, vi.spyOn(store, 'putCertified'))
+    tell()
+    await stall.reached()
+    const created = vi.spyOn(store, 'create')
+    const signed = offer()
+    await until(() => created.mock.calls.length)
+    await stall.step()
+    await stall.holdsUp(signed)
+    await until(async () => (await till.show(channel)).here.phase !== 'open', 5_000)
   })
 
   it('stays known to a vendor that takes its offer again while it is forgetting it', async () => {
