@@ -13,6 +13,7 @@ import {
   withOvertakenAnswers,
 } from './client-links.ts'
 import { withOtherLoad } from './loads.ts'
+import { slowDisksFrom, withSlowDisks } from './slow-disks.ts'
 import { inSlowMotion, slowMotionFrom } from './slow-motion.ts'
 import { spentBudgetsFrom, withSpentBudgets } from './spent-budgets.ts'
 import { tightLimitsFrom } from './tight-limits.ts'
@@ -105,6 +106,7 @@ export function drawExperiment(seed: number): Manifest {
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
   if (seed >= impostorsFrom) return withImpostor(seed, manifest)
   if (seed >= bankTheftsFrom) return withBankTheft(seed, manifest)
+  if (seed >= slowDisksFrom) return withSlowDisks(seed, manifest)
   if (seed >= feignedLagFrom) return withFeignedLag(seed, manifest, heavy)
   if (seed >= spentBudgetsFrom) return withSpentBudgets(seed, manifest)
   if (seed >= banksLeftFrom) return withBankLeft(seed, manifest)
