@@ -141,7 +141,7 @@ function absorb(turn: Turn, input: Input): void {
       core.armedAt = undefined
       break
     case 'proposal':
-      takeProposal(turn, input.proposal)
+      takeProposal(turn, input.proposal, input.arrivedAt ?? turn.now)
       break
     case 'vote':
       takeVote(turn, input.vote)
@@ -339,7 +339,7 @@ function sendFinalize(turn: Turn, { view, notarization, nullification, finalizat
   cast(turn, { kind: 'finalize', view, digest, outcome })
 }
 
-function takeProposal(turn: Turn, proposal: Proposal): void {
+function takeProposal(turn: Turn, proposal: Proposal, arrivedAt: number): void {
   const { core } = turn
   const { block, parentCertificate, nullifications } = proposal
   const { view } = block.header
@@ -354,7 +354,7 @@ function takeProposal(turn: Turn, proposal: Proposal): void {
   const round = roundOf(core, view)
   if (!round.proposal) {
     round.proposal = { ...proposal, parentCertificate: undefined, nullifications: [] }
-    round.proposedAt = turn.now
+    round.proposedAt = arrivedAt
     addBlock(turn, block)
   } else if (round.proposal.block.digest !== block.digest) accuseLeader(turn, round, leader, round.proposal, proposal)
 }

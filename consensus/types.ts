@@ -59,7 +59,8 @@ export type Input =
   | { readonly type: 'start' }
   /** The armed timer ran out. */
   | { readonly type: 'timer' }
-  | { readonly type: 'proposal'; readonly proposal: Proposal }
+  /** `arrivedAt`: by the local clock, `now` by default. The wait for this node's own disk is not the leader's fault (3c). */
+  | { readonly type: 'proposal'; readonly proposal: Proposal; readonly arrivedAt?: number }
   | { readonly type: 'vote'; readonly vote: Vote }
   | { readonly type: 'certificate'; readonly certificate: QuorumCertificate }
   /** A fetched block. Its digest is right; nothing else about it has been checked. */

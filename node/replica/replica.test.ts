@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { Message } from '../../consensus/types.ts'
 import { type Block, createBlock, encodeBlock, signProposal, signVote } from '../../proto/chain.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import {
   type Membership,
   type Publication,
@@ -12,6 +12,7 @@ import {
 } from '../../proto/records.ts'
 import { certify, digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
 import { TestLedger } from '../testing/ledger.ts'
+import { Stall } from '../testing/stall.ts'
 import { until } from '../testing/waiting.ts'
 import { withResolvers } from '../with-resolvers.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
@@ -46,20 +47,27 @@ async function start(
   return replica
 }
 
+/** Sends v0 the leader's first block for one of the first three views. */
+function propose({ home: { network, tip } }: TestLedger, replica: Replica, view: number, records: Digest[] = []): void {
+  const parent = { parent: tip.block.digest, parentOutcome: tip.outcome }
+  const block = createBlock({ network, height: 1, view, ...parent, time: Date.now() }, records)
+  const signature = signProposal(network, block, keyOf(`validator-${view}`))
+  const nullifications = Array.from({ length: view - 1 }, (_, at) =>
+    certify(network, { kind: 'nullify', view: at + 1, digest: zeroDigest, outcome: zeroDigest }, [1, 2, 3]),
+  )
+  replica.receive(view, {
+    type: 'proposal',
+    proposal: { block, signature, parentCertificate: undefined, nullifications },
+  })
+}
+
 /** Has v0 vote for a block with one record, which only its proposal has brought. */
 async function afterVoting() {
   const ledger = await TestLedger.open(await testGenesis())
-  const { network, tip } = ledger.home
   const sent: Message[] = []
   const replica = await start(ledger, sent)
   const record = ledger.publication(1)
-  const parent = { parent: tip.block.digest, parentOutcome: tip.outcome }
-  const block = createBlock({ network, height: 1, view: 1, ...parent, time: Date.now() }, [record.digest])
-  const signature = signProposal(network, block, keyOf('validator-1'))
-  replica.receive(1, {
-    type: 'proposal',
-    proposal: { block, signature, parentCertificate: undefined, nullifications: [] },
-  })
+  propose(ledger, replica, 1, [record.digest])
   await until(() => replica.executor.isAwaited(record.digest))
   replica.admission.takeProposed(record.bytes)
   const ownVote = () => sent.find(message => message.type === 'vote')?.vote
@@ -91,6 +99,19 @@ it('keeps across a restart the record of a block that it has voted for', async (
   const again = await start(await ledger.restart())
   await again.admission.forgetLost()
   expect(again.executor.isStored(record.digest)).toBe(true)
+})
+
+it('votes for a block that has become old only while it waited for a write here (S7)', async () => {
+  const clock = vi.spyOn(Date, 'now')
+  const { ledger, replica } = await afterVoting()
+  const stall = new Stall(ledger.home.database)
+  propose(ledger, replica, 2)
+  await stall.reached()
+  propose(ledger, replica, 3)
+  clock.mockReturnValue(Date.now() + 60_000)
+  stall.end()
+  await until(() => replica.core.view >= 3)
+  expect(replica.core.rounds.get(3)).toMatchObject({ refused: undefined, own: { notarize: { view: 3 } } })
 })
 
 it('serves a certificate with its own vote once that vote is on disk', async () => {

@@ -339,7 +339,7 @@ export class Replica {
     if (!this.injected.machine.isWanted(message, Date.now())) return
     if (!this.#isSigned(message))
       throw new MupibError('bad_signature', `a ${message.type} whose signature does not hold`)
-    this.#loop.pushFrom(origin, message)
+    this.#loop.pushFrom(origin, message.type === 'proposal' ? { ...message, arrivedAt: Date.now() } : message)
   }
 
   #isSigned(message: Message): boolean {
