@@ -82,6 +82,17 @@ describe('a turn', () => {
     expect(log.slice(0, 4)).toEqual(['build 1', 'write 2', 'written', 'build 2'])
   })
 
+  it('runs a task only once, however often it was asked for meanwhile', async () => {
+    const { loop, log, until } = loopOver(() => [send])
+    const task = async (): Promise<Input[]> => {
+      loop.writeLater([{ type: 'delete', key: Buffer.from('row') }])
+      return [start]
+    }
+    for (let i = 0; i < 3; i++) loop.runExclusive(task)
+    await until('broadcast')
+    expect(log).toEqual(['broadcast'])
+  })
+
   it('has everything on disk before it sends, whatever the order of the effects', async () => {
     const { loop, log, until } = loopOver(() => [send, persist])
     loop.push(start)
@@ -125,7 +136,7 @@ describe('a turn', () => {
   })
 
   it('writes a commit however many rows it changes', async () => {
-    const operations = new Array(300_000).fill({ type: 'del', key: Buffer.from('row') })
+    const operations = new Array(300_000).fill({ type: 'delete', key: Buffer.from('row') })
     const commit = () => ({ operations, provable: () => {}, durable: () => {} })
     const final: Effect = { type: 'commit', blocks: [], certificate: { ...vote, signatures: [] } }
     const { loop, log, until } = loopOver(() => [final], { commit })

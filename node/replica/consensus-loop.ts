@@ -117,9 +117,9 @@ export class ConsensusLoop {
     if (!this.#stopped) this.#later.push(...operations)
   }
 
-  /** Runs a task between two turns. */
+  /** Runs a task between two turns, unless it is waiting already: each may cost a write. */
   runExclusive(task: Exclusive): void {
-    this.#exclusive.push(task)
+    if (!this.#exclusive.includes(task)) this.#exclusive.push(task)
     this.#wake()
   }
 

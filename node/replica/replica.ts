@@ -288,12 +288,10 @@ export class Replica {
   }
 
   #forgetLost(): void {
-    if (this.mempool.proposedOnly.size === 0) return
-    this.#loop.runExclusive(async () => {
-      await this.admission.forgetLost()
-      return []
-    })
+    if (this.mempool.proposedOnly.size > 0) this.#loop.runExclusive(this.#forgetting)
   }
+
+  readonly #forgetting = (): Promise<[]> => this.admission.forgetLost().then(() => [])
 
   #observe(effect: Effect): void {
     if (effect.type === 'evidence') this.#keep(effect.evidence)
