@@ -25,6 +25,18 @@ it('a bank refunds an order that the ledger has refused', async () => {
   await expect(stall.holdsUp(issuing)).rejects.toMatchObject({ ...dead, fields: { refunded: true } })
 })
 
+it('a bank does not take a call to publish a refused number for one to publish its next use', async () => {
+  const order = { holder: wallet.home.key.publicKey, count: 1 }
+  expireBank()
+  const stall = Stall.after(BankContext.prototype, vi.spyOn(BankStore.prototype, 'dropTokenUse'))
+  const refused = expect(world.bank.issueFinal(order)).rejects.toMatchObject(dead)
+  await stall.reached()
+  expect(await stall.holdsUp(world.bank.publish())).toEqual([])
+  await refused
+  await world.bank.issue(order)
+  expect(await world.bank.status()).toMatchObject({ unpublished: 1, undecided: 0 })
+})
+
 it('a bank forgets a return that the ledger has refused', async () => {
   const { network, key } = wallet.home
   const { tokens } = await world.bank.issueFinal({ holder: key.publicKey, count: 1 })

@@ -148,7 +148,9 @@ export class Bank extends Books {
       voided: async (kind, numbers, refusal, operations) => {
         if (kind === 'return') return this.#returns.forget(numbers, operations)
         const shares = numbers.flatMap(number => context.tokens.publication(number)!.shares)
-        await this.#issuing.refund(numbers, refusal, [...operations, this.#publishing.release(numbers[0]!)])
+        await this.#publishing.release(numbers[0]!, mark =>
+          this.#issuing.refund(numbers, refusal, [...operations, mark]),
+        )
         this.#refunded(shares.map(({ holder }) => holder))
       },
     }

@@ -13,6 +13,8 @@ export class Publishing {
   #upTo: number
   /** Resolves once `#upTo` is on disk. */
   #written: Promise<void> = Promise.resolve()
+  /** Set while a refusal is being written. */
+  #releasing: Promise<void> | undefined
 
   constructor(context: Context, records: OwnRecords) {
     this.#context = context
@@ -35,9 +37,11 @@ export class Publishing {
       await atMost(commandReachMs, Promise.allSettled([this.publish(this.#upTo + 1)]))
   }
 
-  /** Submits the publications up to a number. Resolves once they are final. Throws the ledger's refusal. */
+  /** Submits the publications up to a number. Resolves once they are final, or void by an earlier refusal. Throws a new one. */
   async publish(upTo: number): Promise<void> {
     if (upTo > this.#upTo) {
+      // the caller means a publication that is void, not the next one with its number
+      if (this.#releasing !== undefined) return this.#releasing
       this.#upTo = upTo
       this.#written = this.#context.write([this.#context.tokens.putPublishUpTo(upTo)])
     }
@@ -53,10 +57,13 @@ export class Publishing {
     return numbers.filter(number => number <= this.#records.sequence('publication').decided.number)
   }
 
-  /** Frees the numbers from `first` on: nobody has asked to publish what gets them next. The caller writes the result. */
-  release(first: number): WriteOp {
+  /** Frees the numbers from `first` on: nobody has asked to publish what gets them next. `write` stores that with the refusal. */
+  release(first: number, write: (operation: WriteOp) => Promise<void>): Promise<void> {
     this.#upTo = Math.min(this.#upTo, first - 1)
-    return this.#context.tokens.putPublishUpTo(this.#upTo)
+    this.#releasing = write(this.#context.tokens.putPublishUpTo(this.#upTo)).then(() => {
+      this.#releasing = undefined
+    })
+    return this.#releasing
   }
 
   /** Returns a page of the publications below a number. */
