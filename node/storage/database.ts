@@ -34,8 +34,8 @@ export interface Database {
    */
   iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]>
   /**
-   * Applies all changes or none. They are done and visible when the promise resolves, in the order of the calls. With
-   * `sync: true`, this write and all earlier ones survive a power loss. After a failed write (`disk_full`,
+   * Applies all changes or none. They become visible when the promise resolves, not before, and in the order of the calls.
+   * Several promises may resolve at once. With `sync: true`, this write and all earlier ones survive a power loss. After a failed write (`disk_full`,
    * `store_write_failed`), the store refuses every later one with the same error, so that nothing builds on what was
    * not stored.
    */

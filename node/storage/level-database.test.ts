@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { cp, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
-import { describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { rowsOf } from '../testing/storage/database-suite.ts'
 import { runWriter, withTempFolder } from '../testing/storage/temp-folder.ts'
 import { toStored } from './database.ts'
@@ -36,6 +36,51 @@ async function makeStore(location: string, blocks: number): Promise<void> {
   for (let height = 1; height <= blocks; height++) await writeBlock(database, height)
   await database.close()
 }
+
+describe('a write that LevelDB has done, and whose promise is still open', () => {
+  /** Writes block 2, and blocks this thread until LevelDB shows it. */
+  async function unconfirmed(folder: string) {
+    const batches = vi.spyOn(Level.prototype, 'batch')
+    const snapshots = vi.spyOn(Level.prototype, 'snapshot')
+    const database = await open(folder)
+    await writeBlock(database, 1)
+    const written = writeBlock(database, 2)
+    const level = batches.mock.contexts[0] as Level<Uint8Array, Uint8Array>
+    for (const end = Date.now() + 30_000; !level.getSync(blockKey(2)); ) expect(Date.now()).toBeLessThan(end)
+    return { database, written, snapshots }
+  }
+  afterEach(() => void vi.restoreAllMocks())
+
+  test('is not shown, not even to a scan that outlasts it', () =>
+    withTempFolder(async folder => {
+      const { database, written } = await unconfirmed(folder)
+      const seen = [database.get(blockKey(2)), database.has(blockKey(2))]
+      const scanned: unknown[] = []
+      for await (const [, [height]] of database.iterate(rangeOf(prefixes.block)))
+        scanned.push(await written.then(() => height))
+      const afterwards = await heights(database)
+      await database.close()
+      expect({ seen, scanned, afterwards }).toEqual({ seen: [undefined, false], scanned: [1], afterwards: [1, 2] })
+    }))
+
+  test('leaves no snapshot open, which would keep old rows for ever', () =>
+    withTempFolder(async folder => {
+      const { database, written, snapshots } = await unconfirmed(folder)
+      const closed = vi.spyOn(snapshots.mock.results.at(-1)!.value, 'close')
+      await Promise.all([heights(database), written])
+      expect(closed).toHaveBeenCalledOnce()
+      await database.close()
+    }))
+
+  test('lets the store close under a scan', () =>
+    withTempFolder(async folder => {
+      const { database } = await unconfirmed(folder)
+      const scan = database.iterate(rangeOf(prefixes.block))[Symbol.asyncIterator]()
+      await scan.next()
+      await database.close()
+      await expect(scan.next()).rejects.toMatchObject({ code: 'stopped' })
+    }))
+})
 
 describe('opening', () => {
   test('a store that another process has just created is not called damaged', () =>

@@ -26,6 +26,7 @@ import { makeFolder } from './folders.ts'
 import { type KeyRange, metaKey, prefixes } from './keys.ts'
 import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-files.ts'
 import { storeLimits } from './limits.ts'
+import { SharedSnapshot } from './shared-snapshot.ts'
 import { pointerBytes, ValueLog } from './value-log.ts'
 
 /**
@@ -259,6 +260,8 @@ class LevelStore implements LevelDatabase {
   #isLabelled = false
   #waiting: PendingWrite[] = []
   #writing: Promise<void> | undefined
+  /** What readers see while LevelDB has a batch. */
+  #before: SharedSnapshot | undefined
   #failure: MupibError | undefined
   #closed: Promise<void> | undefined
 
@@ -318,7 +321,9 @@ class LevelStore implements LevelDatabase {
   #read(key: Uint8Array, open: (stored: Uint8Array) => Uint8Array): Uint8Array | undefined {
     this.#assertOpen()
     try {
-      const stored = this.#level.getSync(key)
+      const stored = this.#before
+        ? this.#level.getSync<Uint8Array, Uint8Array>(key, this.#before.options)
+        : this.#level.getSync(key)
       return stored && open(stored)
     } catch (error) {
       throw toStoreError(error, this.location, 'store_corrupt')
@@ -332,7 +337,9 @@ class LevelStore implements LevelDatabase {
 
   async *iterate({ gte, lt, reverse = false, limit = -1 }: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
-    const iterator = this.#level.iterator({ gte, lt, reverse, limit, highWaterMarkBytes: storeLimits.readAheadBytes })
+    const options = { gte, lt, reverse, limit, highWaterMarkBytes: storeLimits.readAheadBytes }
+    const iterator = this.#level.iterator({ ...options, snapshot: this.#before?.options.snapshot })
+    const held = this.#before?.hold()
     try {
       for (;;) {
         const rows = await iterator.nextv(1000)
@@ -346,7 +353,7 @@ class LevelStore implements LevelDatabase {
       this.#assertOpen()
       throw toStoreError(error, this.location, 'store_corrupt')
     } finally {
-      await iterator.close()
+      await iterator.close().finally(() => held?.release())
     }
   }
 
@@ -390,6 +397,8 @@ class LevelStore implements LevelDatabase {
           this.#failure = toStoreError(error, this.location, 'store_write_failed')
         })
       }
+      this.#before?.release()
+      this.#before = undefined
       for (const write of joined) {
         if (this.#failure === undefined) write.resolve()
         else write.reject(this.#failure)
@@ -434,6 +443,7 @@ class LevelStore implements LevelDatabase {
     if (pointers) add({ type: 'put', key: valueLogKey, value: new Writer(8).u64(this.#values.length).finish() })
     // Last, so that every record of the log ends in a batch number and a checksum.
     add(batchMarker(number))
+    this.#before = new SharedSnapshot(this.#level.snapshot())
     await batch.write({ sync: joined.some(write => write.sync) })
     this.#batchNumber = number
     this.#isLabelled = true
