@@ -5,6 +5,7 @@ import { connect, Server } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { systemRandom } from '../../node/p2p/backoff.ts'
 import { wholeRange } from '../../node/storage/database.ts'
+import { blockKey } from '../../node/storage/keys.ts'
 import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { storeIn } from './replaced/level-database.ts'
 import { currentScheduler } from './scheduler.ts'
@@ -106,4 +107,13 @@ export async function strainStore(folder: string) {
   const ends = await Promise.all([put(3), store.close(), put(4)].map(step => step.catch(({ code }) => code)))
   storeIn(folder)!.fault = undefined
   return { isOvertaken, ends, isKept: (await open()).has(Uint8Array.of(3)) }
+}
+
+/** Begins three writes at once. Tells how many rows show at first, and then as each writer goes on. */
+export async function writeThree(folder: string): Promise<number[]> {
+  const store = await openLevelDatabase(folder, { genesisHash: new Uint8Array(32) })
+  const keys = [1, 2, 3].map(blockKey)
+  const count = (): number => keys.filter(key => store.has(key)).length
+  const written = keys.map(key => store.write([{ type: 'put', key, value: key }], { sync: true }).then(count))
+  return Promise.all([count(), ...written]).finally(() => store.close())
 }

@@ -1,4 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
+import { withTempFolder } from '../../node/testing/storage/temp-folder.ts'
+import { writeThree } from './build.fixture.ts'
 import { buildSimulated, loadSimulated } from './build.ts'
 
 type Fixture = typeof import('./build.fixture.ts')
@@ -68,6 +70,13 @@ describe('the simulated build', () => {
     for (const { ends } of seen) expect(ends).toEqual(['store_write_failed', undefined, 'stopped'])
     for (const chance of ['isOvertaken', 'isKept'] as const)
       expect(new Set(seen.map(run => run[chance])), chance).toEqual(new Set([true, false]))
+  })
+
+  it('joins writes as the real store does', async () => {
+    const runs: Promise<number[]>[] = []
+    await inWorld(simulated => runs.push(simulated.writeThree('/store')))
+    expect(await runs[0]).toEqual([0, 1, 3, 3])
+    expect(await withTempFolder(writeThree)).toEqual([0, 1, 3, 3])
   })
 
   it('refuses a packet of Noise with another nonce, handshake or key', async () => {

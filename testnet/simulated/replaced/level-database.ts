@@ -1,5 +1,5 @@
 // node/storage/level-database.ts of the simulated build: stores in memory, each of which a file in its folder stands for. Scans and writes take
-// a moment, and a process that ends in the middle of some writes leaves the first of them.
+// a moment, and a process that ends during a batch leaves all of it or nothing.
 
 import type { Random } from '../../../consensus/random.ts'
 import { type Database, verifyValues, type WriteOp } from '../../../node/storage/database.ts'
@@ -94,13 +94,13 @@ class OpenDatabase implements LevelDatabase {
   readonly opened = { files: 1, tableBytesVerified: 0, tableBytesSkipped: 0, tornLog: false }
   readonly #stored: StoredDatabase
   readonly #life = currentLife()
-  /** Begun and not on the disk, oldest first. */
-  readonly #writing = new Set<Write>()
+  readonly #waiting: (Write & { done(): void; fail(error: MupibError): void })[] = []
+  /** The batch that is begun and not on the disk. */
+  #underWay: Write | undefined
   #failure: MupibError | undefined
   /** The write whose sync failed, if the next process will find it all the same. */
   #unconfirmed: Write['ops'] | undefined
   #closed: Promise<void> | undefined
-  #lastWriteAt = 0
 
   constructor(location: string, stored: StoredDatabase) {
     this.location = location
@@ -144,36 +144,43 @@ class OpenDatabase implements LevelDatabase {
   write(ops: readonly WriteOp[], { sync }: { readonly sync: boolean }): Promise<void> {
     return new Promise((done, fail) => {
       this.#assertOpen()
-      const scheduler = currentScheduler()!
-      const write = { ops, sync }
       this.#life?.step()
-      this.#writing.add(write)
       if (this.#life) this.#life.writing += 1
-      // one after the other: the next begins when the one before is done
-      const begins = Math.max(this.#lastWriteAt, scheduler.now, this.#stored.stalledUntil)
-      this.#lastWriteAt = begins + (sync ? writeMs.synced : writeMs.unsynced)
-      scheduler.after(this.#lastWriteAt - scheduler.now, this.#life, () => {
-        this.#writing.delete(write)
-        if (this.#life) this.#life.writing -= 1
-        this.#apply(write).then(done, fail)
-      })
+      this.#waiting.push({ ops, sync, done, fail })
+      if (!this.#underWay) this.#writeWaiting()
     })
   }
 
-  async #apply({ ops, sync }: Write): Promise<void> {
+  /** Joins all waiting writes, as the real store does up to 8 MiB. The first writer then goes on while the others' memory is behind their rows. */
+  #writeWaiting(): void {
+    const scheduler = currentScheduler()!
+    const joined = this.#waiting.splice(0)
+    const batch = { ops: joined.flatMap(({ ops }) => ops), sync: joined.some(({ sync }) => sync) }
+    const endsAt = Math.max(scheduler.now, this.#stored.stalledUntil) + (batch.sync ? writeMs.synced : writeMs.unsynced)
+    this.#underWay = batch
+    scheduler.after(endsAt - scheduler.now, this.#life, () => {
+      this.#underWay = undefined
+      this.#apply(batch)
+      if (this.#life) this.#life.writing -= joined.length
+      for (const { done, fail } of joined) {
+        if (this.#failure) fail(this.#failure)
+        else done()
+      }
+      if (this.#waiting.length > 0) this.#writeWaiting()
+    })
+  }
+
+  #apply({ ops, sync }: Write): void {
     const { fault } = this.#stored
     if (fault === 'store_write_failed' && !this.#failure && currentScheduler()!.random.chance(0.5))
       this.#unconfirmed = ops
     if (fault) this.#failure ??= new MupibError(fault, `the store ${this.location} cannot be written`)
-    if (this.#failure) throw this.#failure
-    await this.#stored.write(ops, sync)
+    if (!this.#failure) void this.#stored.write(ops, sync)
   }
 
-  /** The process ended: of what it had begun to write, the first may have reached the disk. */
+  /** The process ended: the batch that it had begun may have reached the disk. */
   #breakOff(): void {
-    const { random } = currentScheduler()!
-    const begun = [...this.#writing]
-    for (const write of begun.slice(0, random.below(begun.length + 1))) this.#apply(write).catch(() => {})
+    if (currentScheduler()!.random.below(2) === 1 && this.#underWay) this.#apply(this.#underWay)
     if (this.#stored.owner === this.#life) this.#release()
   }
 
@@ -195,7 +202,7 @@ class OpenDatabase implements LevelDatabase {
   }
 
   async #finish(): Promise<void> {
-    if (this.#writing.size > 0) await this.write([], { sync: false }).catch(() => {})
+    if (this.#underWay) await this.write([], { sync: false }).catch(() => {})
     this.#release()
   }
 
