@@ -1,10 +1,17 @@
 // Nobody is told of a rare decision before it is on disk. The tests of each party do the same for its everyday ones.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { Stall } from '../node/testing/stall.ts'
+import { until } from '../node/testing/waiting.ts'
+import { withResolvers } from '../node/with-resolvers.ts'
+import { Queues } from './auditor/queues.ts'
+import { AuditorStore } from './auditor/store.ts'
 import { Context as BankContext } from './bank/context.ts'
 import { BankStore } from './bank/store.ts'
-import { returnWith } from './testing/homes.ts'
+import { MemberNews } from './shared/member-news.ts'
+import { returnWith, wipe } from './testing/homes.ts'
 import { PartyWorld } from './testing/party-world.ts'
+import { handledLoss } from './vendor/lost-transfers.ts'
+import { backupText } from './wallet/backup.ts'
 import type { Wallet } from './wallet/wallet.ts'
 
 let world: PartyWorld
@@ -13,7 +20,7 @@ beforeEach(async () => {
   world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100, paymentMs: 1 } })
   wallet = await world.wallet('alice', 10)
 })
-afterEach(() => world.close())
+afterEach(() => world.close().finally(() => vi.restoreAllMocks()))
 
 const dead = { code: 'certificate_dead' }
 const expireBank = () => world.net.ledger.passTo(world.bank.home.certificate.facts.notAfter + 1)
@@ -37,6 +44,26 @@ it('a bank does not take a call to publish a refused number for one to publish i
   expect(await world.bank.status()).toMatchObject({ unpublished: 1, undecided: 0 })
 })
 
+it('a bank submits nothing that a refusal has voided in the same batch as the call to publish it', async () => {
+  const orders = ['a', 'b', 'c'].map(id => ({ holder: wallet.home.key.publicKey, count: 1, order: id.repeat(32) }))
+  for (const order of orders) await world.bank.issue(order)
+  expireBank()
+  const [marked, voided] = [
+    vi.spyOn(BankStore.prototype, 'putPublishUpTo'),
+    vi.spyOn(BankStore.prototype, 'dropTokenUse'),
+  ]
+  const stall = new Stall(BankContext.prototype)
+  const refused = orders.slice(0, 2).map(order => expect(world.bank.issueFinal(order)).rejects.toMatchObject(dead))
+  await until(() => marked.mock.calls.length === 2)
+  const published = world.bank.publish()
+  await until(() => marked.mock.calls.length === 3)
+  await stall.step()
+  await until(() => voided.mock.calls.length > 0)
+  // the second mark goes alone, and the third with the refusal
+  stall.end()
+  await Promise.all([expect(published).resolves.toEqual([]), ...refused])
+})
+
 it('a bank forgets a return that the ledger has refused', async () => {
   const { network, key } = wallet.home
   const { tokens } = await world.bank.issueFinal({ holder: key.publicKey, count: 1 })
@@ -52,4 +79,31 @@ it('a wallet frees the tokens that it has checked', async () => {
   vi.spyOn(context.salesWindow, 'end').mockReturnValue(0)
   await new Stall(wallet.book.store).holdsUp(wallet.checkRestored())
   expect(wallet.balance()).toMatchObject({ tokens: 1, unchecked: 0 })
+})
+
+it('a wallet’s backup has the tokens that are still being written', async () => {
+  const stall = new Stall(wallet.book.store, () => wallet.book.tokens.size)
+  const withdrawn = wallet.withdraw(1)
+  await stall.reached()
+  const during = JSON.parse(await stall.holdsUp(backupText(wallet)))
+  await withdrawn
+  expect(during.publications).toMatchObject([{ tokens: [{ index: 0 }] }])
+})
+
+it('an auditor reads its queues only after its recovery', async () => {
+  await world.auditor(20)
+  const loading = withResolvers<void>()
+  vi.spyOn(Queues.prototype, 'load').mockImplementationOnce(async () => loading.resolve())
+  const stall = Stall.after(AuditorStore.prototype, vi.spyOn(AuditorStore.prototype, 'putUncheckedSince'))
+  await Promise.all([world.restartAuditor(wipe, true), stall.holdsUp(loading.promise)])
+})
+
+it('a till does not count a bank’s revocation as handled by a pass that began before it', async () => {
+  const opened = vi.spyOn(MemberNews, 'open')
+  vi.spyOn(MemberNews.prototype, 'follow').mockReturnValue()
+  const { till } = await world.till('kiosk')
+  const pass = opened.mock.lastCall![0].losses!.heard('bank', world.bank.startedAt)
+  vi.spyOn(till.home.members, 'revokedCount').mockReturnValue(1)
+  await pass
+  expect(handledLoss(till.home, till.store, 'bank')).toBe(0)
 })

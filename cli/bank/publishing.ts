@@ -39,14 +39,14 @@ export class Publishing {
 
   /** Submits the publications up to a number. Resolves once they are final, or void by an earlier refusal. Throws a new one. */
   async publish(upTo: number): Promise<void> {
-    if (upTo > this.#upTo) {
-      // the caller means a publication that is void, not the next one with its number
-      if (this.#releasing !== undefined) return this.#releasing
+    // during a refusal, the caller means a publication that is void, not the next one with its number
+    if (upTo > this.#upTo && this.#releasing === undefined) {
       this.#upTo = upTo
       this.#written = this.#context.write([this.#context.tokens.putPublishUpTo(upTo)])
     }
     await this.#written
-    await this.#records.submitOpen('publication', upTo)
+    // a refusal may have shared that batch, and have deleted records that the sequence still lists
+    await (upTo > this.#upTo ? this.#releasing : this.#records.submitOpen('publication', upTo))
   }
 
   /** Does the same for all open publications, and returns their numbers. */
