@@ -106,8 +106,8 @@ export async function takeUpLost(
       ],
     },
   ])
-  // payments that are signed from now on are taken
-  await pause(Math.max(0, at - Date.now()))
+  // payments that are signed from now on are taken; `at` itself counts as lost, and a timer may fire a millisecond early
+  await pause(Math.max(0, at + 2 - Date.now()))
   context.log({ kind: 'recovered', blocks: lost.length, transfers: elsewhere.length })
 }
 

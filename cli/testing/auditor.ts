@@ -3,7 +3,6 @@
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Database } from '../../node/storage/database.ts'
 import type { Founding } from '../../node/testing/client.ts'
@@ -84,8 +83,6 @@ export class AuditorWorld extends BankWorld {
   async auditorAt(home: AuditorHome, database?: Database, recover = false): Promise<Auditor> {
     const auditor = await Auditor.open({ home, recover, without: this.without, ...(database ? { database } : {}) })
     auditor.failed.catch(() => {})
-    // A recovery can end in the very millisecond up to which it takes payments for a lost store's, or in the one before.
-    if (Date.now() <= auditor.context.store.recoveredAt()) await pause(3)
     return auditor
   }
 

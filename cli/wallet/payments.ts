@@ -170,7 +170,8 @@ export class Payments {
       throw new MupibError('too_early', `the auditor has dated its rejection ${isoTime(time)}`, {
         hint: 'check this clock; mupib user recover frees the tokens after that time',
       })
-    if (aheadMs > 0) await pause(aheadMs)
+    // a timer may fire a millisecond early, or the clock be set back
+    if (aheadMs > 0) await pause(aheadMs).then(() => this.#outlast(time))
   }
 
   #eventFor(entry: PaymentEntry, type: 'spend' | 'free'): WalletEvent {

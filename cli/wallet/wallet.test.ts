@@ -497,9 +497,13 @@ describe('paying', () => {
     await wallet.withdraw(4)
     auditor.script = () => 'declined'
     auditor.behindMs = -300
+    // timers may fire early by the wall clock
+    const [{ now }, begun] = [Date, Date.now()]
+    const clock = vi.spyOn(Date, 'now').mockImplementation(() => begun + Math.floor((now() - begun) / 2))
+    onTestFinished(() => clock.mockRestore())
     const { entry } = await wallet.pay(newspaper())
     expect(entry.state).toBe('declined')
-    expect(Date.now() + 1).toBeGreaterThanOrEqual(entry.authorization!.statement.time)
+    expect(Date.now()).toBeGreaterThanOrEqual(entry.authorization!.statement.time)
     auditor.behindMs = -86_400_000
     expect(await wallet.pay(newspaper())).toMatchObject({ entry: { state: 'open' }, problem: { code: 'too_early' } })
     expect(counts(wallet)).toEqual([2, 2, 0])
