@@ -92,25 +92,12 @@ export class Context {
     return this.#lastWrite
   }
 
-  /**
-   * Throws `too_early` if a lost store may have approved the payment, so that its tokens must not be freed.
-   * @param askedAt when the vendor signed its request, in milliseconds since 1970
-   */
-  checkUnanswered({ time }: PresentedPayment, askedAt?: number): void {
+  /** Throws `too_early` if a lost store may have approved the payment, so that its tokens must not be freed. */
+  checkUnanswered({ time }: PresentedPayment): void {
     if (time <= this.uncheckedUpTo)
       throw new MupibError('too_early', "the payment is not known here, and the auditor's store may be an old copy", {
         hint: `ask again when ${this.home.own.bank} is back`,
       })
-    this.checkAskedAgain(askedAt)
-  }
-
-  /**
-   * Throws `too_early` for a request from before this start. Anybody may have recorded it, and its vendor may hold an approval by
-   * now, from a store that is lost. A vendor that has none asks again.
-   */
-  checkAskedAgain(askedAt = Number.POSITIVE_INFINITY): void {
-    if (askedAt < this.startedAt)
-      throw new MupibError('too_early', 'the request is from before the auditor started', { hint: 'ask again' })
   }
 
   /** In milliseconds since 1970, by the clock as it is now: it may have been wrong then. */

@@ -119,8 +119,10 @@ export class Intake {
     checkHolder(payment)
     if (!verifyPayload(digest, payment.holder, payment.signature))
       return this.#turnAway('forged_holder_signature', digest, presented, vendor)
-    if (!lost?.approval) this.#checkNew(payment)
-    if (lost && !lost.approval) this.#context.checkAskedAgain(presented.askedAt)
+    if (!lost?.approval) {
+      this.#checkNew(payment)
+      this.#checkNotRecorded(presented, lost !== undefined)
+    }
     // with an answer in the store, the bank's transfer would no longer reveal an old copy
     if (lost?.isDoubted && payment.time > this.#context.store.recoveredAt()) this.#context.checkUnanswered(payment)
     // a revoked certificate may have been issued in error, and must not block the keys that it claims to replace
@@ -190,17 +192,28 @@ export class Intake {
       throw new MupibError('too_early', "the payment is dated ahead of this auditor's clock", { field: 'time' })
   }
 
+  /**
+   * Throws `too_early` for a request from before this start, if an earlier store could have answered its payment. Anybody
+   * may have recorded it, and any answer could contradict the lost one. A vendor that has no answer asks again.
+   */
+  #checkNotRecorded({ payment, askedAt = Number.POSITIVE_INFINITY }: Presented, isLost: boolean): void {
+    const { startedAt, home } = this.#context
+    // for later payments, a vendor whose clock is behind need not wait
+    if (askedAt < startedAt && (isLost || payment.time <= startedAt + home.genesis.timing.driftMs))
+      throw new MupibError('too_early', 'the request is from before the auditor started', { hint: 'ask again' })
+  }
+
   #take(digest: Digest, presented: Presented, vendor: Certificate): void {
-    const { payment, askedAt } = presented
+    const { payment } = presented
     const { store, home } = this.#context
     const facts = factsOf(payment, home.members)
-    if (timeRefusal(facts, Date.now())) this.#context.checkUnanswered(payment, askedAt)
+    if (timeRefusal(facts, Date.now())) this.#context.checkUnanswered(payment)
     const { findings, authorizations, queues } = this.#parts
     const kept = this.#keptOf(presented, vendor)
     const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
     const reason = staticRefusal(payment, home) ?? (this.#hasAccount(payment) ? undefined : 'no_account')
     // a lost store may have known the user
-    if (reason === 'no_account') this.#context.checkUnanswered(payment, askedAt)
+    if (reason === 'no_account') this.#context.checkUnanswered(payment)
     if (reason !== undefined) {
       const changes = [keep, authorizations.rule(digest, { answer: 'declined', reason })]
       if (reason === 'wrong_auditor') changes.push(findings.presented(reason, digest, vendor.name, kept))
@@ -208,7 +221,7 @@ export class Intake {
       return
     }
     const taken = { payment, vendor: vendor.facts.publicKey, worth: totalOf(facts.worth) }
-    queues.place(toHex(payment.holder), { digest, facts, payment: taken }, () => [keep], 'present', askedAt)
+    queues.place(toHex(payment.holder), { digest, facts, payment: taken }, () => [keep])
     this.#payments += 1
   }
 

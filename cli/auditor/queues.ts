@@ -184,7 +184,6 @@ export class Queues {
     payment: Omit<OpenPayment<TakenPayment>, 'sequence'>,
     more: () => readonly Change[],
     type: 'present' | 'restore' = 'present',
-    askedAt?: number,
   ): void {
     this.checkKnown(name)
     if (type === 'present') this.#context.shares.check(name)
@@ -193,7 +192,7 @@ export class Queues {
     const effects = this.#apply(user, { type, ...payment, now: Date.now() })
     // such a refusal has not changed the queue
     if (effects.some(effect => effect.type === 'answer' && effect.refused === payment.payment))
-      this.#context.checkUnanswered(payment.payment.payment, askedAt)
+      this.#context.checkUnanswered(payment.payment.payment)
     const isFull = effects.some(effect => effect.type === 'full')
     const isNew = nextSequence === 0 && user.state.nextSequence > 0 && user.state.last.number === 0
     this.#perform(user, [...(isFull ? [] : more()), ...(isNew ? [this.#keepUser(user)] : [])], effects)

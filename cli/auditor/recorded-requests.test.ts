@@ -1,38 +1,45 @@
-// Somebody repeats a vendor's request from before the auditor's start. A lost store may have approved it, so a decline
+// Somebody repeats a vendor's request from before the auditor's start. A lost store may have answered it, so any answer
 // could convict the auditor.
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { AuditorWorld, said } from '../testing/auditor.ts'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { until } from '../../node/testing/waiting.ts'
+import type { PresentedPayment } from '../shared/payment.ts'
+import { AuditorWorld, said, type TestUser } from '../testing/auditor.ts'
 import { altered } from '../testing/homes.ts'
-import { Queues } from './queues.ts'
+import type { Auditor } from './auditor.ts'
 
 let world: AuditorWorld
 beforeEach(async () => {
   world = await AuditorWorld.start()
 })
-afterEach(() => {
-  vi.restoreAllMocks()
-  return world.close()
-})
+afterEach(() => world.close())
+
+async function restart(first: Auditor): Promise<Auditor> {
+  await first.close()
+  const auditor = await world.auditorAt(first.home)
+  world.onClose(() => auditor.close())
+  return auditor
+}
+
+const ask = ({ intake }: Auditor, user: TestUser, payment: PresentedPayment, askedAt: number): Promise<string> =>
+  intake.present({ ...world.presented(user, payment), askedAt }, world.vendor.certificate).then(said)
 
 it.for([
-  ['bank_limit', { limits: { banks: { bank: '0' } } }],
-  ['no_account', { requireAccount: true }],
-  ['deadline_passed', {}],
-] as const)('is declined as %s only when the vendor asks again', async ([reason, settings]) => {
+  ['approved', {}],
+  ['pending', { trust: { w0: 1 } }],
+  ['declined bank_limit', { limits: { banks: { bank: '0' } } }],
+  ['declined no_account', { requireAccount: true }],
+] as const)('is answered with "%s" only when the vendor asks again', async ([answer, settings]) => {
+  const user = await world.user(2)
+  const first = await world.auditor(settings)
+  const payment = world.pay(user, answer.endsWith('no_account') ? user.tokens.map(altered) : user.tokens)
+  const auditor = await restart(first)
+  await expect(ask(auditor, user, payment, payment.time - 2)).rejects.toMatchObject({ code: 'too_early' })
+  expect(await ask(auditor, user, payment, Date.now())).toBe(answer)
+})
+
+it('does not hold up a later payment at a vendor whose clock is behind', async () => {
   const user = await world.user(1)
-  const recordedAt = Date.now() - 1_000
-  const auditor = await world.auditor(settings)
-  world.onClose(() => auditor.close())
-  const payment = world.pay(user, reason === 'no_account' ? user.tokens.map(altered) : user.tokens)
-  if (reason === 'deadline_passed')
-    vi.spyOn(auditor.queues, 'place').mockImplementationOnce((...given) => {
-      // the clock ticks after the first check
-      vi.spyOn(Date, 'now').mockReturnValue(payment.details.deadline + 1)
-      Queues.prototype.place.apply(auditor.queues, given)
-    })
-  const presented = world.presented(user, payment)
-  const ask = (askedAt: number) =>
-    auditor.intake.present({ ...presented, askedAt }, world.vendor.certificate).then(said)
-  await expect(ask(recordedAt)).rejects.toMatchObject({ code: 'too_early' })
-  expect(await ask(Date.now())).toBe(`declined ${reason}`)
+  const auditor = await restart(await world.auditor({}))
+  await until(() => Date.now() > auditor.context.startedAt + auditor.home.genesis.timing.driftMs + 2)
+  expect(await ask(auditor, user, world.pay(user, user.tokens), Date.now() - 60_000)).toBe('approved')
 })
