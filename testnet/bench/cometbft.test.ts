@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { inScratch } from '../shared/scratch.ts'
-import { measureCometbft } from './cometbft.ts'
+import { onCometbft } from './cometbft.ts'
 
 test('a node that does not start is not waited for', ({ signal }) =>
   inScratch('cometbft', async folder => {
@@ -11,6 +11,5 @@ test('a node that does not start is not waited for', ({ signal }) =>
     writeFileSync(path.join(folder, 'cometbft'), script, { mode: 0o755 })
     vi.stubEnv('PATH', `${folder}:${process.env.PATH}`)
     onTestFinished(() => void vi.unstubAllEnvs())
-    const options = { validators: 1, seconds: 1, warmUp: 0, blocksInFlight: 1 }
-    await expect(measureCometbft(options, () => {}, signal)).rejects.toMatchObject({ code: 'refused' })
+    await expect(onCometbft(1, signal, peer => peer.warmUp(1, 1))).rejects.toMatchObject({ code: 'refused' })
   }))

@@ -8,12 +8,11 @@ import * as http from 'node:http'
 import * as path from 'node:path'
 import { promisify } from 'node:util'
 import { MupibError } from '../../proto/errors.ts'
-import type { Progress } from '../network/network.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { pause } from '../shared/waiting.ts'
-import { measure } from './bench-network.ts'
+import { type Measured, measure } from './bench-network.ts'
 import { tokensPerBlock } from './block-load.ts'
-import type { Throughput, ThroughputOptions } from './throughput.ts'
+import type { Contender } from './throughput.ts'
 
 /** Bytes of a token block of this size in mupib; a transaction here has as many. */
 const transactionBytes = 9_371
@@ -52,6 +51,10 @@ function configure(file: string, host: string): void {
 
 interface Status {
   readonly sync_info: { readonly latest_block_height: string }
+}
+
+interface Pool {
+  readonly total: string
 }
 
 interface Blockchain {
@@ -93,13 +96,14 @@ class Rpc {
   }
 }
 
-/** Keeps transactions in flight, and notes how long each took to be in a block. */
+/** Keeps transactions in flight for one measurement, and notes how long each took to be in a block. */
 class PeerLoad {
   readonly #rpc: Rpc
   readonly #nodes: number
   readonly #sent = new Map<string, number>()
   /** When each block was seen, by its height. */
   readonly #seenAt = new Map<string, number>()
+  #firstHeight = 0
   #count = 0
 
   constructor(rpc: Rpc, nodes: number) {
@@ -108,7 +112,7 @@ class PeerLoad {
   }
 
   async #submit(signal: AbortSignal): Promise<void> {
-    const key = `key${this.#count++}`
+    const key = `key${this.#firstHeight}-${this.#count++}`
     // its store would compress a pattern to nothing, unlike signatures
     const value = randomBytes(Math.ceil((transactionBytes * 3) / 4)).toString('base64url')
     const tx = Buffer.from(`${key}=${value}`.slice(0, transactionBytes)).toString('base64')
@@ -122,11 +126,14 @@ class PeerLoad {
     }
   }
 
-  /** Runs until the signal aborts. It asks only how many transactions each block has: sending them would burden the node. */
-  async run(inFlight: number, signal: AbortSignal): Promise<void> {
-    let next = ((await this.#rpc.height()) ?? 0) + 1
+  /**
+   * Runs until the signal aborts or so many are decided. It asks only how many transactions each block has: sending them
+   * would burden the node.
+   */
+  async run(inFlight: number, signal: AbortSignal, most = Number.POSITIVE_INFINITY): Promise<void> {
+    this.#firstHeight = ((await this.#rpc.height()) ?? 0) + 1
     const submitting = Array.from({ length: inFlight }, () => this.#submit(signal))
-    while (!signal.aborted) {
+    for (let next = this.#firstHeight; !signal.aborted && this.#count - inFlight < most; ) {
       const height = String(next)
       const found = await this.#rpc.call<Blockchain>(hostOf(0), 'blockchain', { minHeight: height, maxHeight: height })
       const count = found?.block_metas[0]?.num_txs
@@ -172,53 +179,83 @@ export async function runCometbft(...args: string[]): Promise<void> {
   }
 }
 
-/** Measures CometBFT as `measureThroughput` measures this ledger. Throws `usage` if it is not on the PATH. */
-export async function measureCometbft(
-  { validators, seconds, warmUp, blocksInFlight }: ThroughputOptions,
-  progress: Progress,
+/** Starts CometBFT for some work. Throws `usage` if it is not on the PATH, `port_taken`, and `refused` if a node ends. */
+export async function onCometbft<T>(
+  validators: number,
   signal: AbortSignal,
-): Promise<Throughput> {
+  work: (peer: Contender) => Promise<T>,
+): Promise<T> {
   return inScratch('bench', async folder => {
     const home = path.join(folder, 'cometbft')
     const made = ['--v', String(validators), '--o', home, '--starting-ip-address', hostOf(0)]
     await runCometbft('testnet', '--populate-persistent-peers', ...made)
-    progress(`CometBFT: submitting for ${seconds} s, ${blocksInFlight} transactions in flight`)
     const rpc = new Rpc()
     if ((await rpc.height()) !== undefined)
       throw new MupibError('port_taken', `another CometBFT answers at ${hostOf(0)}:${rpcPort}`, {
         hint: 'end it; a benchmark that is killed leaves its nodes running',
       })
+    const ended = new AbortController()
     const nodes = Array.from({ length: validators }, (_, node) => {
       const own = path.join(home, `node${node}`)
       configure(path.join(own, 'config', 'config.toml'), hostOf(node))
-      return spawn('cometbft', ['node', '--home', own], { stdio: 'ignore' })
+      return spawn('cometbft', ['node', '--home', own], { stdio: 'ignore' }).once('exit', () =>
+        ended.abort(nodeEnded()),
+      )
     })
-    const stop = new AbortController()
+    const processes = nodes.map(({ pid }, node) => [`node${node}`, { run: { pid: pid! } }] as const)
     try {
-      while (((await rpc.height()) ?? 0) < 2) {
-        if (nodes.some(({ exitCode, signalCode }) => exitCode !== null || signalCode !== null))
-          throw new MupibError('refused', 'a node of CometBFT has ended before its first blocks', {
-            hint: `each needs ports 26656 and ${rpcPort} of its own address, from ${hostOf(0)} on`,
-          })
-        await pause(50, signal)
-        signal.throwIfAborted()
-      }
-      const load = new PeerLoad(rpc, validators)
-      const running = load.run(blocksInFlight, stop.signal)
-      await pause(warmUp * 1_000, signal)
-      const start = performance.now()
-      const end = measure(nodes.map(({ pid }, node) => [`node${node}`, { run: { pid: pid! } }]))
-      await pause(seconds * 1_000, signal)
-      signal.throwIfAborted()
-      const measured = end()
-      stop.abort()
-      await running
-      const latenciesMs = await load.latencies(start, start + measured.seconds * 1_000)
-      return { ...measured, tokens: latenciesMs.length * tokensPerBlock, latenciesMs }
+      return await work(contenderAt(rpc, validators, () => measure(processes), AbortSignal.any([signal, ended.signal])))
     } finally {
-      stop.abort()
       rpc.close()
       await Promise.all(nodes.map(node => node.exitCode === null && node.kill() && once(node, 'exit')))
     }
   })
+}
+
+const nodeEnded = (): MupibError =>
+  new MupibError('refused', 'a node of CometBFT has ended', {
+    hint: `each needs ports 26656 and ${rpcPort} of its own address, from ${hostOf(0)} on`,
+  })
+
+function contenderAt(rpc: Rpc, nodes: number, startMeasuring: () => () => Measured, signal: AbortSignal): Contender {
+  const until = async (holds: () => Promise<boolean>): Promise<void> => {
+    while (!(await holds())) {
+      await pause(50, signal)
+      signal.throwIfAborted()
+    }
+  }
+  /** A load replaces each transaction that it sees in a block, so none of an earlier load may be left. */
+  const idle = async (): Promise<void> => {
+    for (let node = 0; node < nodes; node++)
+      await until(async () => (await rpc.call<Pool>(hostOf(node), 'num_unconfirmed_txs', {}))?.total === '0')
+    const height = (await rpc.height()) ?? 0
+    await until(async () => ((await rpc.height()) ?? 0) >= height + 2)
+  }
+  return {
+    async warmUp(blocks, blocksInFlight) {
+      await idle()
+      const start = performance.now()
+      await new PeerLoad(rpc, nodes).run(blocksInFlight, signal, blocks)
+      signal.throwIfAborted()
+      return (performance.now() - start) / 1_000
+    },
+    async measure({ seconds, warmUp, blocksInFlight }) {
+      await idle()
+      const [load, stop] = [new PeerLoad(rpc, nodes), new AbortController()]
+      const running = load.run(blocksInFlight, stop.signal)
+      try {
+        await pause(warmUp * 1_000, signal)
+        const [start, end] = [performance.now(), startMeasuring()]
+        await pause(seconds * 1_000, signal)
+        signal.throwIfAborted()
+        const measured = end()
+        stop.abort()
+        await running
+        const latenciesMs = await load.latencies(start, start + measured.seconds * 1_000)
+        return { ...measured, tokens: latenciesMs.length * tokensPerBlock, latenciesMs }
+      } finally {
+        stop.abort()
+      }
+    },
+  }
 }

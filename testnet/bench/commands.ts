@@ -55,8 +55,9 @@ export function addBenchCommand(program: Command): void {
     .does((output, name: string | undefined, options: GivenOptions) => {
       if (options.peer && name !== undefined && name !== 'throughput')
         throw new MupibError('usage', `${name} cannot be measured with a peer`, { hint: 'only throughput can' })
-      if (name !== undefined) checkGiven(name, option => bench.getOptionValueSource(option) === 'cli')
-      return runAndReport(options.peer ?? name, options, output)
+      const chosen = options.peer ?? name
+      if (chosen !== undefined) checkGiven(chosen, option => bench.getOptionValueSource(option) === 'cli')
+      return runAndReport(chosen, options, output)
     })
 }
 

@@ -1,14 +1,28 @@
 // This ledger and another in turns, so that a machine that becomes faster or slower favours neither.
 
+import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { percentile, rounded } from '../../cli/shared/statistics.ts'
 import type { Progress } from '../network/network.ts'
-import { networkCpu, onBenchNetwork } from './bench-network.ts'
-import { measureCometbft, runCometbft } from './cometbft.ts'
+import { type BenchNetwork, networkCpu, onBenchNetwork } from './bench-network.ts'
+import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
+import { onCometbft, runCometbft } from './cometbft.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
-import { blocksFor, measureThroughput, perMillion, type Throughput } from './throughput.ts'
+import { type Contender, fullLoad, measureThroughput, perMillion, type Throughput } from './throughput.ts'
 
 const rounds = 5
 const inFlight = [256, 64, 1]
+/** V8 compiles a function after so many calls, not after so many seconds. Seconds would leave a slow machine cold. */
+const warmUp = { blocks: 8_000, inFlight: 64 }
+/** Seconds of each load before it counts: its first blocks all come at once. */
+const rampSeconds = 2
+
+/** What one ledger did between its start and its end. */
+interface Round {
+  /** Tokens per second during the warm-up. */
+  readonly coldRate: number
+  /** For each of `inFlight`. */
+  readonly loads: readonly Throughput[]
+}
 
 interface Figures {
   readonly tokensPerSecond: number
@@ -45,34 +59,81 @@ function rowsOf(system: string, x: number, figures: Figures): BenchRow[] {
   ]
 }
 
+function ledgerOf(bench: BenchNetwork, blocks: readonly Uint8Array[], signal: AbortSignal): Contender {
+  let unused = blocks.values()
+  return {
+    async warmUp(count, inFlight) {
+      unused = blocks.slice(count).values()
+      const start = performance.now()
+      await unlessAborted(signal, new BlockLoad(bench.auditor, blocks.slice(0, count).values(), { inFlight }).ended)
+      return (performance.now() - start) / 1_000
+    },
+    measure: options => measureThroughput(bench, unused, options, signal),
+  }
+}
+
+async function runRound(ledger: Contender, seconds: number, progress: Progress): Promise<Round> {
+  progress(`warming up with ${warmUp.blocks} blocks`)
+  const coldRate = (warmUp.blocks * tokensPerBlock) / (await ledger.warmUp(warmUp.blocks, warmUp.inFlight))
+  progress(`${rounded(coldRate)} tokens/s meanwhile`)
+  const loads: Throughput[] = []
+  for (const blocksInFlight of inFlight) {
+    loads.push(await ledger.measure({ blocksInFlight, seconds, warmUp: rampSeconds }))
+    const { tokensPerSecond, medianMs, cpuSecondsPerMillionTokens: cpu } = figuresOf(loads.slice(-1))
+    progress(`${blocksInFlight} in flight: ${tokensPerSecond} tokens/s, ${medianMs} ms, ${cpu} CPU s per million`)
+  }
+  return { coldRate, loads }
+}
+
+function compare(own: readonly Round[], theirs: readonly Round[]): BenchRow[] {
+  const ratio = (when: string, ours: number, peers: number): BenchRow => ({
+    operation: `throughput, of CometBFT's, ${when}`,
+    value: rounded(ours / peers, 2),
+    unit: 'ratio',
+    detail: `${rounded(ours)} and ${rounded(peers)} tokens/s, medians of ${rounds} runs in turns`,
+  })
+  const coldRateOf = (all: readonly Round[]): number =>
+    percentile(
+      all.map(({ coldRate }) => coldRate),
+      0.5,
+    )!
+  return [
+    ...inFlight.flatMap((count, at) => {
+      const [ours, peers] = [own, theirs].map(all => figuresOf(all.map(({ loads }) => loads[at]!))) as [
+        Figures,
+        Figures,
+      ]
+      return [
+        ...rowsOf('mupib', count, ours),
+        ...rowsOf('CometBFT', count, peers),
+        ratio(`${count} in flight`, ours.tokensPerSecond, peers.tokensPerSecond),
+      ]
+    }),
+    ratio(`during the warm-up, ${warmUp.inFlight} in flight`, coldRateOf(own), coldRateOf(theirs)),
+  ]
+}
+
 /** Rows: medians of both, and this ledger's throughput as a multiple of the other's, with many and few blocks in flight. */
 export async function benchAgainstCometbft(
-  options: BenchOptions,
+  { validators, seconds }: BenchOptions,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
   await runCometbft('version')
-  return onBenchNetwork(options.validators, progress, signal, async bench => {
+  return onBenchNetwork(validators, progress, signal, async bench => {
+    const { preparedPerSecond } = fullLoad
+    const loadSeconds = warmUp.blocks / preparedPerSecond + inFlight.length * (rampSeconds + seconds)
     // signing takes longer than a round, so all rounds get the same blocks
-    const blocks = await blocksFor(bench, options, progress)
-    const rows: BenchRow[] = []
-    for (const blocksInFlight of inFlight) {
-      const load = { ...options, blocksInFlight }
-      const [own, theirs]: [Throughput[], Throughput[]] = [[], []]
-      for (let round = 0; round < rounds; round++) {
-        await bench.startOver(async () => theirs.push(await measureCometbft(load, progress, signal)))
-        own.push(await measureThroughput(bench, blocks, load, progress, signal))
-        const [mupib, peer] = [own, theirs].map(runs => figuresOf(runs.slice(-1)).tokensPerSecond)
-        progress(`round ${round + 1}: ${mupib} tokens/s, CometBFT ${peer}`)
-      }
-      const [ours, peers] = [figuresOf(own), figuresOf(theirs)]
-      rows.push(...rowsOf('mupib', blocksInFlight, ours), ...rowsOf('CometBFT', blocksInFlight, peers), {
-        operation: `throughput, of CometBFT's, ${blocksInFlight} in flight`,
-        value: rounded(ours.tokensPerSecond / peers.tokensPerSecond, 2),
-        unit: 'ratio',
-        detail: `medians of ${rounds} runs in turns`,
-      })
+    const blocks = await prepareBlocks(bench, loadSeconds, preparedPerSecond * tokensPerBlock, progress)
+    const [own, theirs]: [Round[], Round[]] = [[], []]
+    for (let round = 1; round <= rounds; round++) {
+      const run = (name: string, ledger: Contender): Promise<Round> =>
+        runRound(ledger, seconds, line => progress(`round ${round} of ${rounds}, ${name}: ${line}`))
+      await bench.startOver(async () =>
+        theirs.push(await onCometbft(validators, signal, peer => run('CometBFT', peer))),
+      )
+      own.push(await run('mupib', ledgerOf(bench, blocks, signal)))
     }
-    return rows
+    return compare(own, theirs)
   })
 }

@@ -40,7 +40,7 @@ const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
   seconds: ['locks'],
   validators: ['scaling', 'engines', 'locks', 'channel', 'crypto'],
   auditors: benchNames.filter(name => name !== 'purchases'),
-  warmUp: ['idle', 'engines', 'sync-live', 'sizes', 'console', 'locks', 'claims', 'crypto'],
+  warmUp: ['cometbft', 'idle', 'engines', 'sync-live', 'sizes', 'console', 'locks', 'claims', 'crypto'],
 }
 
 /** Throws `usage` if an option was given that a benchmark does not read, lest its figure be reported under that option. */

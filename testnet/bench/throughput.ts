@@ -7,7 +7,7 @@ import { type BenchNetwork, type Measured, onBenchNetwork } from './bench-networ
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
-export interface ThroughputOptions extends BenchOptions {
+export interface ThroughputOptions extends Pick<BenchOptions, 'seconds' | 'warmUp'> {
   readonly blocksInFlight: number
 }
 
@@ -19,6 +19,13 @@ export interface Throughput extends Measured {
   readonly latenciesMs: readonly number[]
 }
 
+/** A ledger that has just started, this one or another. */
+export interface Contender {
+  /** Has so many token blocks decided, or transactions of their size. Returns the seconds that it took. */
+  warmUp(blocks: number, blocksInFlight: number): Promise<number>
+  measure(options: ThroughputOptions): Promise<Throughput>
+}
+
 /** Prepares blocks for a measurement. If the network is faster than `fullLoad` expects, the measurement ends sooner. */
 export const blocksFor = (
   bench: BenchNetwork,
@@ -27,16 +34,14 @@ export const blocksFor = (
 ): Promise<Uint8Array[]> =>
   prepareBlocks(bench, warmUp + seconds, fullLoad.preparedPerSecond * tokensPerBlock, progress)
 
-/** Loads a network and measures it once it is warm. */
+/** Loads a network and measures it after the warm-up. Leaves the blocks that it did not need in the iterator. */
 export async function measureThroughput(
   bench: BenchNetwork,
-  blocks: readonly Uint8Array[],
+  blocks: Iterator<Uint8Array>,
   { seconds, warmUp, blocksInFlight }: ThroughputOptions,
-  progress: Progress,
   signal: AbortSignal,
 ): Promise<Throughput> {
-  progress(`submitting for ${warmUp} + ${seconds} s, ${blocksInFlight} blocks in flight`)
-  const load = new BlockLoad(bench.auditor, blocks.values(), { ...fullLoad, inFlight: blocksInFlight })
+  const load = new BlockLoad(bench.auditor, blocks, { ...fullLoad, inFlight: blocksInFlight })
   await load.pass(warmUp, signal)
   const end = bench.measure()
   const latenciesMs = await load.latencies(seconds, signal)
@@ -55,9 +60,11 @@ export async function benchThroughput(
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  const measured = await onBenchNetwork(options.validators, progress, signal, async bench =>
-    measureThroughput(bench, await blocksFor(bench, options, progress), { ...fullLoad, ...options }, progress, signal),
-  )
+  const measured = await onBenchNetwork(options.validators, progress, signal, async bench => {
+    const blocks = await blocksFor(bench, options, progress)
+    progress(`submitting for ${options.warmUp} + ${options.seconds} s, ${fullLoad.blocksInFlight} blocks in flight`)
+    return measureThroughput(bench, blocks.values(), { ...fullLoad, ...options }, signal)
+  })
   const { tokens, seconds, cpu, latenciesMs } = measured
   return [
     {
