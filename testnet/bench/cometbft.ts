@@ -15,7 +15,7 @@ import { tokensPerBlock } from './block-load.ts'
 import type { Contender } from './throughput.ts'
 
 /** Bytes of a token block of this size in mupib; a transaction here has as many. */
-const transactionBytes = 9_371
+export const transactionBytes = 9_371
 
 /** Settings that favour it: no pauses, no second check, no index, no stored results, quick gossip. By key, in any section of its file. */
 const settings: Readonly<Record<string, string>> = {
@@ -105,13 +105,14 @@ class PeerLoad {
   readonly #seenAt = new Map<string, number>()
   #firstHeight = 0
   #count = 0
+  #isOver = false
 
   constructor(rpc: Rpc, nodes: number) {
     this.#rpc = rpc
     this.#nodes = nodes
   }
 
-  async #submit(signal: AbortSignal): Promise<void> {
+  async #submit(): Promise<void> {
     const key = `key${this.#firstHeight}-${this.#count++}`
     // its store would compress a pattern to nothing, unlike signatures
     const value = randomBytes(Math.ceil((transactionBytes * 3) / 4)).toString('base64url')
@@ -120,7 +121,7 @@ class PeerLoad {
     const host = hostOf(this.#count % this.#nodes)
     for (;;) {
       const taken = await this.#rpc.call<{ code: number }>(host, 'broadcast_tx_async', { tx })
-      if (taken?.code === 0 || signal.aborted) return
+      if (taken?.code === 0 || this.#isOver) return
       // its pool is full
       await pause(20)
     }
@@ -132,7 +133,7 @@ class PeerLoad {
    */
   async run(inFlight: number, signal: AbortSignal, most = Number.POSITIVE_INFINITY): Promise<void> {
     this.#firstHeight = ((await this.#rpc.height()) ?? 0) + 1
-    const submitting = Array.from({ length: inFlight }, () => this.#submit(signal))
+    const submitting = Array.from({ length: inFlight }, () => this.#submit())
     for (let next = this.#firstHeight; !signal.aborted && this.#count - inFlight < most; ) {
       const height = String(next)
       const found = await this.#rpc.call<Blockchain>(hostOf(0), 'blockchain', { minHeight: height, maxHeight: height })
@@ -143,8 +144,9 @@ class PeerLoad {
       }
       next += 1
       this.#seenAt.set(height, performance.now())
-      for (let left = Number(count); left > 0; left--) submitting.push(this.#submit(signal))
+      for (let left = Number(count); left > 0; left--) submitting.push(this.#submit())
     }
+    this.#isOver = true
     await Promise.all(submitting)
   }
 

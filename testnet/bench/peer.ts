@@ -3,6 +3,7 @@
 import { unlessAborted } from '../../cli/shared/interrupt.ts'
 import { percentile, rounded } from '../../cli/shared/statistics.ts'
 import type { Progress } from '../network/network.ts'
+import { sum } from '../shared/lists.ts'
 import { type BenchNetwork, networkCpu, onBenchNetwork } from './bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { onCometbft, runCometbft } from './cometbft.ts'
@@ -14,12 +15,12 @@ const inFlight = [256, 64, 1]
 /** V8 compiles a function after so many calls, not after so many seconds. Seconds would leave a slow machine cold. */
 const warmUp = { blocks: 8_000, inFlight: 64 }
 /** Seconds of each load before it counts: its first blocks all come at once. */
-const rampSeconds = 2
+const rampSeconds = 3
 
 /** What one ledger did between its start and its end. */
 interface Round {
   /** Tokens per second during the warm-up. */
-  readonly coldRate: number
+  readonly warmUpRate: number
   /** For each of `inFlight`. */
   readonly loads: readonly Throughput[]
 }
@@ -29,6 +30,15 @@ interface Figures {
   readonly medianMs: number
   /** Of the validators alone. */
   readonly cpuSecondsPerMillionTokens: number
+  /** The same with the client. Ours sends to every validator and checks proofs; CometBFT's nodes gossip instead. */
+  readonly allCpuSecondsPerMillionTokens: number
+}
+
+const compared: Readonly<Record<keyof Figures, string>> = {
+  tokensPerSecond: 'throughput',
+  medianMs: 'median latency',
+  cpuSecondsPerMillionTokens: 'CPU of the validators',
+  allCpuSecondsPerMillionTokens: 'CPU with the client',
 }
 
 function figuresOf(runs: readonly Throughput[]): Figures {
@@ -37,6 +47,7 @@ function figuresOf(runs: readonly Throughput[]): Figures {
     tokensPerSecond: rounded(median(({ tokens, seconds }) => tokens / seconds)),
     medianMs: rounded(median(({ latenciesMs }) => percentile(latenciesMs, 0.5) ?? 0)),
     cpuSecondsPerMillionTokens: median(run => perMillion(run, networkCpu(run))),
+    allCpuSecondsPerMillionTokens: median(run => perMillion(run, sum(run.cpu.values()))),
   }
 }
 
@@ -74,46 +85,38 @@ function ledgerOf(bench: BenchNetwork, blocks: readonly Uint8Array[], signal: Ab
 
 async function runRound(ledger: Contender, seconds: number, progress: Progress): Promise<Round> {
   progress(`warming up with ${warmUp.blocks} blocks`)
-  const coldRate = (warmUp.blocks * tokensPerBlock) / (await ledger.warmUp(warmUp.blocks, warmUp.inFlight))
-  progress(`${rounded(coldRate)} tokens/s meanwhile`)
+  const warmUpRate = (warmUp.blocks * tokensPerBlock) / (await ledger.warmUp(warmUp.blocks, warmUp.inFlight))
+  progress(`${rounded(warmUpRate)} tokens/s meanwhile`)
   const loads: Throughput[] = []
   for (const blocksInFlight of inFlight) {
     loads.push(await ledger.measure({ blocksInFlight, seconds, warmUp: rampSeconds }))
     const { tokensPerSecond, medianMs, cpuSecondsPerMillionTokens: cpu } = figuresOf(loads.slice(-1))
     progress(`${blocksInFlight} in flight: ${tokensPerSecond} tokens/s, ${medianMs} ms, ${cpu} CPU s per million`)
   }
-  return { coldRate, loads }
+  return { warmUpRate, loads }
 }
+
+const ratioRow = (quantity: string, when: string, ours: number, peers: number): BenchRow => ({
+  operation: `${quantity}, of CometBFT's, ${when}`,
+  value: rounded(ours / peers, 2),
+  unit: 'ratio',
+  detail: `${rounded(ours)} and ${rounded(peers)}, medians of ${rounds} runs in turns`,
+})
 
 function compare(own: readonly Round[], theirs: readonly Round[]): BenchRow[] {
-  const ratio = (when: string, ours: number, peers: number): BenchRow => ({
-    operation: `throughput, of CometBFT's, ${when}`,
-    value: rounded(ours / peers, 2),
-    unit: 'ratio',
-    detail: `${rounded(ours)} and ${rounded(peers)} tokens/s, medians of ${rounds} runs in turns`,
+  const loadRows = inFlight.flatMap((count, at) => {
+    const figuresIn = (all: readonly Round[]): Figures => figuresOf(all.map(({ loads }) => loads[at]!))
+    const [ours, peers] = [figuresIn(own), figuresIn(theirs)]
+    const ratios = (Object.keys(compared) as (keyof Figures)[]).map(figure =>
+      ratioRow(compared[figure], `${count} in flight`, ours[figure], peers[figure]),
+    )
+    return [...rowsOf('mupib', count, ours), ...rowsOf('CometBFT', count, peers), ...ratios]
   })
-  const coldRateOf = (all: readonly Round[]): number =>
-    percentile(
-      all.map(({ coldRate }) => coldRate),
-      0.5,
-    )!
-  return [
-    ...inFlight.flatMap((count, at) => {
-      const [ours, peers] = [own, theirs].map(all => figuresOf(all.map(({ loads }) => loads[at]!))) as [
-        Figures,
-        Figures,
-      ]
-      return [
-        ...rowsOf('mupib', count, ours),
-        ...rowsOf('CometBFT', count, peers),
-        ratio(`${count} in flight`, ours.tokensPerSecond, peers.tokensPerSecond),
-      ]
-    }),
-    ratio(`during the warm-up, ${warmUp.inFlight} in flight`, coldRateOf(own), coldRateOf(theirs)),
-  ]
+  const [ours, peers] = [own, theirs].map(all => all.map(({ warmUpRate }) => warmUpRate))
+  return [...loadRows, ratioRow('throughput', 'during the warm-up', percentile(ours!, 0.5)!, percentile(peers!, 0.5)!)]
 }
 
-/** Rows: medians of both, and this ledger's throughput as a multiple of the other's, with many and few blocks in flight. */
+/** Rows: medians of both, and this ledger's figures as multiples of the other's, with many and few blocks in flight. */
 export async function benchAgainstCometbft(
   { validators, seconds }: BenchOptions,
   progress: Progress,
@@ -122,7 +125,9 @@ export async function benchAgainstCometbft(
   await runCometbft('version')
   return onBenchNetwork(validators, progress, signal, async bench => {
     const { preparedPerSecond } = fullLoad
-    const loadSeconds = warmUp.blocks / preparedPerSecond + inFlight.length * (rampSeconds + seconds)
+    // one at a time, a network decides less than a quarter as many
+    const fullLoads = sum(inFlight.map(count => Math.min(1, count / 4)))
+    const loadSeconds = warmUp.blocks / preparedPerSecond + fullLoads * (rampSeconds + seconds)
     // signing takes longer than a round, so all rounds get the same blocks
     const blocks = await prepareBlocks(bench, loadSeconds, preparedPerSecond * tokensPerBlock, progress)
     const [own, theirs]: [Round[], Round[]] = [[], []]
