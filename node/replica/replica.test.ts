@@ -93,6 +93,34 @@ async function whileWriting() {
   return { ledger, replica, record, disk, answer: replica.answer(3, { type: 'certificates', view: 1 }) }
 }
 
+it('syncs three times for a block: its two votes and the commit, and never for a record', async () => {
+  const ledger = await TestLedger.open(await testGenesis())
+  const sent: Message[] = []
+  const replica = await start(ledger, sent)
+  await until(() => replica.core.view === 1)
+  const write = vi.spyOn(ledger.home.database, 'write')
+  const records = Array.from({ length: 20 }, () => ledger.publication(1))
+  for (const { bytes } of records) replica.admission.take(bytes)
+  propose(
+    ledger,
+    replica,
+    1,
+    records.map(({ digest }) => digest),
+  )
+  for (const kind of ['notarize', 'finalize']) {
+    const ownVote = () =>
+      sent.flatMap(message => (message.type === 'vote' && message.vote.kind === kind ? message.vote : []))[0]
+    await until(() => ownVote() !== undefined)
+    for (const signer of [1, 3])
+      replica.receive(signer, {
+        type: 'vote',
+        vote: signVote(ledger.home.network, ownVote()!, signer, keyOf(`validator-${signer}`)),
+      })
+  }
+  await until(() => ledger.home.chain.tipHeight() === 1)
+  expect(write.mock.calls.filter(([, { sync }]) => sync)).toHaveLength(3)
+})
+
 it('keeps across a restart the record of a block that it has voted for', async () => {
   const { ledger, replica, record } = await afterVoting()
   await replica.stop()
