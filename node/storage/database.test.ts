@@ -1,27 +1,22 @@
 // Tests both databases against the port's contract, and what only the memory database models.
 
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { describeDatabase, rowsOf } from '../testing/storage/database-suite.ts'
+import { withTempFolder } from '../testing/storage/temp-folder.ts'
 import { fromStored, readInPages, toStored, verifyValues, type WriteOp, wholeRange } from './database.ts'
 import { CorruptionError } from './errors.ts'
 import { blockKey, prefixes, rangeOf } from './keys.ts'
 import { openLevelDatabase } from './level-database.ts'
 import { createMemoryDatabase } from './memory-database.ts'
 
-describeDatabase('level database', async () => {
-  const location = await mkdtemp(join(tmpdir(), 'mupib-suite-'))
-  const database = await openLevelDatabase(location, { genesisHash: new Uint8Array(32) })
-  const remove = async (): Promise<void> => {
-    await database.close()
-    await rm(location, { recursive: true })
-  }
-  return { database, remove }
-})
+describeDatabase('level database', work =>
+  withTempFolder(async folder => {
+    const database = await openLevelDatabase(folder, { genesisHash: new Uint8Array(32) })
+    await work(database).finally(() => database.close())
+  }),
+)
 
-describeDatabase('memory database', async () => ({ database: createMemoryDatabase(), remove: async () => {} }))
+describeDatabase('memory database', work => work(createMemoryDatabase()))
 
 test('an empty value keeps its checksum, however it was made', () => {
   const key = Uint8Array.of(1)

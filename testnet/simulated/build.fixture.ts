@@ -11,6 +11,7 @@ import { storeIn } from './replaced/level-database.ts'
 import { currentScheduler } from './scheduler.ts'
 
 export { noiseCrypto } from '../../node/p2p/noise-crypto.ts'
+export { openLevelDatabase } from '../../node/storage/level-database.ts'
 export { Scheduler } from './scheduler.ts'
 
 /** Waits in every way, and tells what it saw. */

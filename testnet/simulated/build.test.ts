@@ -1,17 +1,28 @@
 import { describe, expect, it, vi } from 'vitest'
+import { describeDatabase } from '../../node/testing/storage/database-suite.ts'
 import { withTempFolder } from '../../node/testing/storage/temp-folder.ts'
 import { writeThree } from './build.fixture.ts'
 import { buildSimulated, loadSimulated } from './build.ts'
 
 type Fixture = typeof import('./build.fixture.ts')
 
-/** Runs code as the only process of a world, for a second. */
-async function inWorld(start: (fixture: Fixture) => void): Promise<void> {
+/** Runs code as the only process of a world, by default for a second. */
+async function inWorld(start: (fixture: Fixture) => void, ms = 1_000): Promise<void> {
   const fixture = await loadSimulated<Fixture>('testnet/simulated/build.fixture.ts')
   const scheduler = new fixture.Scheduler(1)
   scheduler.after(0, scheduler.party('a').start(), () => start(fixture))
-  await scheduler.run({ until: 1_000 })
+  await scheduler.run({ until: ms })
 }
+
+describeDatabase('the simulated store', async work => {
+  const onEnd = vi.fn()
+  await inWorld(({ openLevelDatabase }) => {
+    openLevelDatabase('/store', { genesisHash: new Uint8Array(32) })
+      .then(work)
+      .then(onEnd, onEnd)
+  }, 60_000)
+  expect(onEnd.mock.calls).toEqual([[undefined]])
+})
 
 describe('the simulated build', () => {
   it('runs code in virtual time and with the chance of a seed', async () => {

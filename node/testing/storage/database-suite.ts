@@ -1,6 +1,6 @@
 // Tests that every implementation of the storage port must pass.
 import fc from 'fast-check'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { type Database, type IterateOptions, type WriteOp, wholeRange } from '../../storage/database.ts'
 import { prefixes, rangeOf } from '../../storage/keys.ts'
 
@@ -16,21 +16,17 @@ export async function rowsOf(database: Database, options: IterateOptions = range
   return rows
 }
 
-/** Describes the port's contract. `create` returns an empty database and removes it afterwards. */
+/** Describes the port's contract. `withDatabase` runs some work on an empty database, and removes it afterwards. */
 export function describeDatabase(
   name: string,
-  create: () => Promise<{ database: Database; remove: () => Promise<void> }>,
+  withDatabase: (work: (database: Database) => Promise<void>) => Promise<void>,
 ): void {
   describe(name, () => {
-    let database: Database
-    let remove: () => Promise<void>
-    beforeEach(async () => {
-      ;({ database, remove } = await create())
-    })
-    afterEach(() => remove())
+    const test = (title: string, work: (database: Database) => Promise<void>): void =>
+      it(title, () => withDatabase(work))
     const key = (...values: number[]): Uint8Array => bytes(prefixes.stateRow, ...values)
 
-    test('what was written is read, what was not is undefined, and the empty value is a value', async () => {
+    test('what was written is read, what was not is undefined, and the empty value is a value', async database => {
       await database.write([put(key(1), bytes(7, 8)), put(key(2), bytes())], synced)
       expect(database.get(key(1))).toEqual(bytes(7, 8))
       expect(database.get(key(2))).toEqual(bytes())
@@ -38,7 +34,7 @@ export function describeDatabase(
       expect([3, 2, 1].map(number => database.get(key(number)))).toEqual([undefined, bytes(), bytes(7, 8)])
     })
 
-    test('overwriting and deleting: the last change of a batch counts', async () => {
+    test('overwriting and deleting: the last change of a batch counts', async database => {
       await database.write([put(key(1), bytes(1)), put(key(2), bytes(1))], { sync: false })
       await database.write([put(key(1), bytes(2)), put(key(1), bytes(3)), del(key(2)), del(key(9))], synced)
       expect(database.get(key(1))).toEqual(bytes(3))
@@ -46,7 +42,7 @@ export function describeDatabase(
       expect(await rowsOf(database)).toEqual([[key(1), bytes(3)]])
     })
 
-    test('writes under way at once are applied in the order of the calls', async () => {
+    test('writes under way at once are applied in the order of the calls', async database => {
       await Promise.all(
         Array.from({ length: 50 }, (_, i) =>
           database.write([put(key(0), bytes(i)), put(key(1, i), bytes(i))], { sync: i % 7 === 0 }),
@@ -56,13 +52,13 @@ export function describeDatabase(
       expect(await rowsOf(database)).toHaveLength(51)
     })
 
-    test('a value that its reader changes stays as it is in the store', async () => {
+    test('a value that its reader changes stays as it is in the store', async database => {
       await database.write([put(key(1), bytes(1, 2, 3))], synced)
       database.get(key(1))?.fill(9)
       expect(database.get(key(1))).toEqual(bytes(1, 2, 3))
     })
 
-    test('ranges, order, reverse and limit agree with a sorted list', async () => {
+    test('ranges, order, reverse and limit agree with a sorted list', async database => {
       const text = (key: Uint8Array): string => Buffer.from(key).toString('latin1')
       const shortKey = fc.uint8Array({ maxLength: 3 }).map(suffix => key(...suffix))
       await fc.assert(
@@ -88,7 +84,7 @@ export function describeDatabase(
       )
     })
 
-    test('an iteration shows the rows of its first step, and may be left early', async () => {
+    test('an iteration shows the rows of its first step, and may be left early', async database => {
       await database.write([put(key(1), bytes(1)), put(key(2), bytes(2)), put(key(3), bytes(3))], synced)
       const seen: Uint8Array[] = []
       for await (const [found] of database.iterate(rangeOf(prefixes.stateRow))) {
@@ -102,7 +98,7 @@ export function describeDatabase(
       }
     })
 
-    test('compaction and size', async () => {
+    test('compaction and size', async database => {
       const big = new Uint8Array(100_000).map((_, i) => (i * 7919) >>> 3)
       await database.write([put(key(1), big)], synced)
       await database.compact()
@@ -112,7 +108,7 @@ export function describeDatabase(
       expect(await database.approximateSize()).toBeLessThan(10_000)
     })
 
-    test('a scan that is cut off by closing has stopped, and reports no damage', async () => {
+    test('a scan that is cut off by closing has stopped, and reports no damage', async database => {
       await database.write([put(key(1), bytes(1))], synced)
       const scan = async (): Promise<void> => {
         for await (const _row of database.iterate({ gte: key(1), lt: key(2) })) await database.close()
@@ -120,7 +116,7 @@ export function describeDatabase(
       await expect(scan()).rejects.toMatchObject({ code: 'stopped' })
     })
 
-    test('after close everything is refused; writes under way are finished first', async () => {
+    test('after close everything is refused; writes under way are finished first', async database => {
       const writing = database.write([put(key(1), bytes(1))], synced)
       await database.close()
       await writing
