@@ -171,7 +171,7 @@ async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<P
   const byId = new Map([...told.flatMap(pieces => [...pieces]), ...weighAll(found)])
   return [...byId.values()]
     .filter(({ item }) => item.proved || told.filter(pieces => pieces.has(item.id)).length >= witnessesMin)
-    .sort((a, b) => a.item.id.localeCompare(b.item.id))
+    .sort((a, b) => a.item.id.localeCompare(b.item.id, 'en'))
 }
 
 /** Returns all valid evidence without duplicates. Throws `unreachable` if no validator answers. */
