@@ -3,19 +3,13 @@ import { rounded } from '../../cli/shared/statistics.ts'
 import { escapeText } from '../shared/drawing.ts'
 import { environmentText } from '../shared/environment.ts'
 import type { RunsReport } from './measures.ts'
+import { type Quantities, quantities } from './quantities.ts'
 import { type Column, tableOf } from './report/parts.ts'
 import { pageOf } from './report/style.ts'
-import type { Quantity, SweepReport } from './sweep.ts'
+import type { SweepReport } from './sweep.ts'
 
-const quantities = (
-  [
-    ['tokens/s', 'tokensPerSecond'],
-    ['latency p50 (ms)', 'latencyP50'],
-    ['latency p99 (ms)', 'latencyP99'],
-    ['recovery (ms)', 'recoveryMs'],
-  ] as const
-).map(
-  ([head, of]): Column<Readonly<Record<Quantity, number | null>>> => ({
+const measured = quantities.map(
+  ({ of, head }): Column<Quantities> => ({
     head,
     cell: ({ [of]: value }) => (value === null ? '–' : String(rounded(value))),
     isNumber: true,
@@ -28,7 +22,7 @@ export function runsPage(report: RunsReport | SweepReport, charts: Iterable<stri
   const over = parameter === undefined ? '' : ` over <code>${escapeText(parameter)}</code>`
   const varied: Column<{ readonly value?: string }>[] =
     parameter === undefined ? [] : [{ head: parameter, cell: ({ value = '' }) => value }]
-  const medians = 'medians' in report ? tableOf(report.medians, [...varied, ...quantities]) : ''
+  const medians = 'medians' in report ? tableOf(report.medians, [...varied, ...measured]) : ''
   const failures = runs
     .filter(run => run.outcome !== 'pass')
     .map(({ value, seed, reasons }) => {
@@ -39,7 +33,7 @@ export function runsPage(report: RunsReport | SweepReport, charts: Iterable<stri
     ...varied,
     { head: 'seed', cell: ({ seed }) => String(seed) },
     { head: 'outcome', cell: run => run.outcome },
-    ...quantities,
+    ...measured,
     { head: 'again', cell: run => run.command },
   ])
   return pageOf(

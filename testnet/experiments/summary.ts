@@ -1,9 +1,10 @@
 // What the experiment commands print for people.
-import { pairs, table } from '../../cli/shared/output.ts'
+import { type Column, pairs, table } from '../../cli/shared/output.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import type { AllReport } from './all.ts'
 import type { Experiment } from './library.ts'
 import type { Measures, RunsReport } from './measures.ts'
+import { type Quantities, quantities } from './quantities.ts'
 import type { ReplayReport } from './replay.ts'
 import { loadText, warningsOf } from './report/text.ts'
 import type { ExperimentReport, Percentiles } from './report.ts'
@@ -157,17 +158,14 @@ export function allText({ engine, outcome, experiments }: AllReport): string {
 export function sweepText(report: SweepReport, folder: string): string {
   const { experiment, title, engine, parameter, medians, runs, seeds, outcome, command } = report
   const number = (value: number | null): string => (value === null ? '' : String(rounded(value)))
+  const measured = quantities.map(
+    ({ of, shortHead }): Column<Quantities> => ({ head: shortHead, cell: row => number(row[of]), right: true }),
+  )
   const failures = runs.filter(run => run.outcome !== 'pass')
   return [
     `${experiment}: ${title} (${engine}, seeds ${seeds[0]} to ${seeds.at(-1)}; medians)`,
     '',
-    table(medians, [
-      { head: parameter, cell: ({ value }) => value },
-      { head: 'tokens/s', cell: ({ tokensPerSecond }) => number(tokensPerSecond), right: true },
-      { head: 'p50 ms', cell: ({ latencyP50 }) => number(latencyP50), right: true },
-      { head: 'p99 ms', cell: ({ latencyP99 }) => number(latencyP99), right: true },
-      { head: 'recovery ms', cell: ({ recoveryMs }) => number(recoveryMs), right: true },
-    ]),
+    table(medians, [{ head: parameter, cell: ({ value }) => value }, ...measured]),
     '',
     ...failures.map(run => `${run.outcome}: ${run.reasons.join('; ')}: ${run.command}`),
     ...warningLines(report),

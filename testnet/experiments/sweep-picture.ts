@@ -2,9 +2,10 @@
 import { unitsMs } from '../../cli/shared/durations.ts'
 import { percentile } from '../../cli/shared/statistics.ts'
 import { type Chart, type ChartSeries, drawChart } from '../shared/chart.ts'
+import { type Quantity, quantities } from './quantities.ts'
 import { timeAt } from './schema.ts'
 import { parameterPath } from './settings.ts'
-import type { Quantity, SweepReport } from './sweep.ts'
+import type { SweepReport } from './sweep.ts'
 
 /** A value's place on an axis: a number, or a time in milliseconds; undefined for words. */
 function placeOf(value: string): number | undefined {
@@ -17,41 +18,6 @@ function placesOf(values: readonly string[]): Map<string, number> {
   const sizes = values.map(placeOf)
   return new Map(values.map((value, at) => [value, sizes.includes(undefined) ? at : sizes[at]!]))
 }
-
-const quantities: readonly {
-  readonly name: string
-  readonly title: string
-  readonly yLabel: string
-  readonly lines: readonly { readonly label: string; readonly of: Quantity | 'recoveryBoundMs' }[]
-}[] = [
-  {
-    name: 'sweep-throughput',
-    title: 'Throughput',
-    yLabel: 'tokens per second',
-    lines: [{ label: 'throughput', of: 'tokensPerSecond' }],
-  },
-  {
-    name: 'sweep-latency-p50',
-    title: 'Latency, median of each run',
-    yLabel: 'milliseconds',
-    lines: [{ label: 'latency p50', of: 'latencyP50' }],
-  },
-  {
-    name: 'sweep-latency-p99',
-    title: 'Latency, 99th percentile of each run',
-    yLabel: 'milliseconds',
-    lines: [{ label: 'latency p99', of: 'latencyP99' }],
-  },
-  {
-    name: 'sweep-recovery',
-    title: 'Next verdict after the faults',
-    yLabel: 'milliseconds',
-    lines: [
-      { label: 'recovery', of: 'recoveryMs' },
-      { label: 'allowed (I9)', of: 'recoveryBoundMs' },
-    ],
-  },
-]
 
 /** An SVG for each quantity that any run gave, by name. */
 export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
@@ -79,8 +45,9 @@ export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
     xLabel: isTime && isSized ? `${parameter} (ms)` : parameter,
     ...(isTime && isSized ? {} : { xTicks: [...places].map(([name, x]) => ({ name, x })) }),
   }
-  const drawn = quantities.flatMap(({ name, title: what, yLabel, lines }) => {
-    const series = lines.map(({ label, of }) => lineOf(label, of)).filter(({ points }) => points.length > 0)
+  const drawn = quantities.flatMap(({ of, chart: { name, title: what, label }, unit: yLabel }) => {
+    const bound = of === 'recoveryMs' ? [lineOf('allowed (I9)', 'recoveryBoundMs')] : []
+    const series = [lineOf(label, of), ...bound].filter(({ points }) => points.length > 0)
     if (series.length === 0) return []
     return [[name, drawChart({ ...common, panels: [{ title: what, yLabel, isLogarithmic: false, series }] })] as const]
   })

@@ -5,6 +5,7 @@ import { percentile } from '../../cli/shared/statistics.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Experiment } from './library.ts'
 import { type RunResult, type RunsReport, runsOf } from './measures.ts'
+import { type Quantities, type Quantity, quantities } from './quantities.ts'
 import { type Path, pathText } from './schema.ts'
 import { readSetting, type Setting } from './settings.ts'
 import type { EngineName } from './support.ts'
@@ -16,9 +17,6 @@ export interface Sweep {
   readonly values: readonly string[]
 }
 
-/** A measured quantity that a sweep compares. */
-export type Quantity = 'tokensPerSecond' | 'latencyP50' | 'latencyP99' | 'recoveryMs'
-
 export interface SweepReport extends RunsReport {
   readonly format: 'mupib-sweep/1'
   /** Path of the value in the experiment file. */
@@ -26,7 +24,7 @@ export interface SweepReport extends RunsReport {
   readonly values: readonly string[]
   readonly seeds: readonly number[]
   /** Over the seeds of each value; null if no seed gave one. */
-  readonly medians: readonly ({ readonly value: string } & Readonly<Record<Quantity, number | null>>)[]
+  readonly medians: readonly ({ readonly value: string } & Quantities)[]
 }
 
 const valuesMax = 64
@@ -93,11 +91,5 @@ const mediansOf = (values: readonly string[], runs: RunsReport['runs']): SweepRe
   values.map(value => {
     const own = runs.filter(run => run.value === value)
     const median = (of: Quantity): number | null => percentile(present(own.map(run => run[of])), 0.5) ?? null
-    return {
-      value,
-      tokensPerSecond: median('tokensPerSecond'),
-      latencyP50: median('latencyP50'),
-      latencyP99: median('latencyP99'),
-      recoveryMs: median('recoveryMs'),
-    }
+    return { value, ...(Object.fromEntries(quantities.map(({ of }) => [of, median(of)])) as Quantities) }
   })

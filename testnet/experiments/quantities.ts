@@ -1,0 +1,38 @@
+// The measures of a run that tables and charts compare, each with its names there.
+
+/** `head` is for pages, `shortHead` for terminals. */
+export const quantities = [
+  {
+    of: 'tokensPerSecond',
+    head: 'tokens/s',
+    shortHead: 'tokens/s',
+    chart: { name: 'sweep-throughput', title: 'Throughput', label: 'throughput' },
+    unit: 'tokens per second',
+  },
+  {
+    of: 'latencyP50',
+    head: 'latency p50 (ms)',
+    shortHead: 'p50 ms',
+    chart: { name: 'sweep-latency-p50', title: 'Latency, median of each run', label: 'latency p50' },
+    unit: 'milliseconds',
+  },
+  {
+    of: 'latencyP99',
+    head: 'latency p99 (ms)',
+    shortHead: 'p99 ms',
+    chart: { name: 'sweep-latency-p99', title: 'Latency, 99th percentile of each run', label: 'latency p99' },
+    unit: 'milliseconds',
+  },
+  {
+    of: 'recoveryMs',
+    head: 'recovery (ms)',
+    shortHead: 'recovery ms',
+    chart: { name: 'sweep-recovery', title: 'Next verdict after the faults', label: 'recovery' },
+    unit: 'milliseconds',
+  },
+] as const
+
+export type Quantity = (typeof quantities)[number]['of']
+
+/** A value for each quantity; null where there is none. */
+export type Quantities = Readonly<Record<Quantity, number | null>>
