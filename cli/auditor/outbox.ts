@@ -227,7 +227,7 @@ export class Outbox implements Sender {
     await this.#context.write([{ operations }])
   }
 
-  status(): Record<string, unknown> {
+  status() {
     const { open, ...failure } = this.#transfers.status()
     const frozen = this.frozen().length
     const transfers = { open, frozen, ...(open > frozen && failure) }

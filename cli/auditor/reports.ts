@@ -30,7 +30,7 @@ function personJson({ book: { people } }: Auditor, user: string): Json {
 }
 
 /** `GET /trust/:user`. */
-export function trustJson(auditor: Auditor, user: string): Json {
+export function trustJson(auditor: Auditor, user: string) {
   const { gamma, blockSize, sequence, terms } = auditor.book.trustState(user)
   const trust = trustOf(terms, gamma)
   const person = personJson(auditor, user)
@@ -136,7 +136,7 @@ export async function userRiskJson(auditor: Auditor, user: string): Promise<Json
 }
 
 /** `auditor books`: what was paid, withheld, received and covered, for each vendor, and what is open. */
-export async function booksJson(auditor: Auditor): Promise<Json> {
+export async function booksJson(auditor: Auditor) {
   const { money } = auditor.context
   let total = { ...zeroCounts, ...zeroSums }
   for await (const { books } of auditor.blockBooks()) total = addBooks(total, books)
@@ -185,11 +185,11 @@ export async function booksJson(auditor: Auditor): Promise<Json> {
 const pageTokens = 2_000
 
 /** `auditor blocks`: a page of these users' token blocks, by key and number, after USER-NUMBER. Throws `bad_input`. */
-export function blocksJson(auditor: Auditor, users: readonly (readonly [string, QueueState])[], after = ''): Json[] {
+export function blocksJson(auditor: Auditor, users: readonly (readonly [string, QueueState])[], after = '') {
   if (!/^([0-9a-f]{64}-\d{1,15})?$/.test(after))
     throw new MupibError('bad_input', '"after" is a key, a dash and a number')
   const [firstUser = '', lastNumber = 0] = after.split('-')
-  const blocks: Json[] = []
+  const blocks: NonNullable<ReturnType<typeof blockJson>>[] = []
   let tokens = 0
   for (const [user, { block, last }] of users.filter(([key]) => key >= firstUser).sort(([a], [b]) => (a < b ? -1 : 1)))
     for (let number = user === firstUser ? Number(lastNumber) + 1 : 1; number <= (block ?? last).number; number++) {
@@ -211,7 +211,7 @@ function blockJson(auditor: Auditor, user: string, number: number) {
   const { pending, transactions } = record
   const tokenCount = transactions.reduce((sum, payment) => sum + payment.tokens.length, 0)
   const about = { user, number, digest, pending, transactions: transactions.length, tokenCount }
-  if (!answer) return { ...about, state: 'awaited' }
+  if (!answer) return { ...about, state: 'awaited' as const }
   const { height, time } = decodeHeader(answer.answer.header)
   const tokens = transactionsOf(answer).flatMap(({ payload, tokens: judged }) =>
     judged.map(({ bank, publication, index, verdict, reason, use, charged }) => {
@@ -219,7 +219,7 @@ function blockJson(auditor: Auditor, user: string, number: number) {
       return { serial, payload, verdict, reason, use, charged }
     }),
   )
-  return { ...about, state: 'decided', height, time: isoTime(time), latencyMs: answer.latencyMs, tokens }
+  return { ...about, state: 'decided' as const, height, time: isoTime(time), latencyMs: answer.latencyMs, tokens }
 }
 
 /** `auditor queue`. */

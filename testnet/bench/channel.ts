@@ -1,13 +1,12 @@
 // Measures payments per second in one channel, from a wallet in this process to a vendor of a local network.
 import { payIn } from '../../cli/channel/paying.ts'
 import { WalletChannels } from '../../cli/channel/wallet-channels.ts'
-import { readJson } from '../../cli/shared/files.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { openMarket, openUser } from '../load/market.ts'
 import { restartActor } from '../network/control.ts'
-import { type Actor, actorNamed, writeJson } from '../network/folders.ts'
+import { type Actor, actorNamed, editConfig } from '../network/folders.ts'
 import { onScratchNetwork, type Progress } from '../network/network.ts'
 import { cpuCounter } from '../network/process-table.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
@@ -26,8 +25,7 @@ const warmUpPaymentsMax = payments / 8
 
 /** Restarts a vendor with another number of locks to check together. Returns the process id. */
 async function restartWith(till: Actor, lockBatch: number): Promise<number> {
-  const config = readJson(till.configFile, 'bad_config') as { readonly channels: object }
-  writeJson(till.configFile, { ...config, channels: { ...config.channels, lockBatch } })
+  editConfig<{ channels: object }>(till.configFile, ({ channels }) => ({ channels: { ...channels, lockBatch } }))
   return (await restartActor(till)).run.pid
 }
 

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { openAuditorHome } from '../../cli/auditor/home.ts'
-import { allBlocks } from '../../cli/auditor/operations.ts'
+import { type AuditorOperations, allBlocks } from '../../cli/auditor/operations.ts'
 import type { Reconciled } from '../../cli/auditor/reconcile.ts'
 import { type StatementOfJson, wholeStatement } from '../../cli/bank/json.ts'
 import { identityOf } from '../../cli/shared/actor-home.ts'
@@ -28,13 +28,16 @@ import { askProgram } from '../shared/run-program.ts'
 /** Calls a service as its operator. */
 export type Operator = ReturnType<typeof ownService>
 
+/** What an auditor answers to one of its operations. */
+export type AuditorAnswer<Name extends keyof AuditorOperations> = Awaited<ReturnType<AuditorOperations[Name]>>
+
 /** Returns all entries of the account of a key, given in hex. */
 export const statementAt = (bank: Operator, key: string): Promise<StatementOfJson> =>
   wholeStatement(after => bank('GET', `/statement/${key}?after=${after}`))
 
 /** Returns all token blocks of an auditor. */
-export const blocksAt = <Row>(auditor: Operator): Promise<Row[]> =>
-  allBlocks(after => auditor<Row[]>('GET', `/blocks?after=${after}`))
+export const blocksAt = (auditor: Operator): Promise<AuditorAnswer<'blocks'>> =>
+  allBlocks(after => auditor<AuditorAnswer<'blocks'>>('GET', `/blocks?after=${after}`))
 
 export interface Market {
   readonly files: NetworkFiles

@@ -3,26 +3,20 @@
 import { rounded } from '../../cli/shared/statistics.ts'
 import { atMost } from '../../cli/shared/timers.ts'
 import type { Seen } from '../experiments/history.ts'
+import type { Manifest } from '../experiments/manifest.ts'
 import { SeededRandom } from '../shared/random.ts'
 import type { CheatingShopper } from './cheating-shopper.ts'
 import { type CustomerPlan, closeAll, openCustomers } from './customers.ts'
 import { type Market, openUser } from './market.ts'
-import { type PlanOptions, type PurchaseRates, planOfNewUser, plansOf } from './purchase-plans.ts'
+import { type PlanOptions, planOfNewUser, plansOf } from './purchase-plans.ts'
 import { type Customer, shop } from './shop.ts'
 import type { Outcome, Shopper } from './shopper.ts'
 import { Swindler } from './swindler.ts'
-import { type TheftRates, Thief } from './thief.ts'
+import { Thief } from './thief.ts'
 import { WalletShopper } from './wallet-shopper.ts'
 
 export interface PurchaseLoadOptions extends Pick<PlanOptions, 'vendors' | 'newcomers' | 'seconds' | 'seed'> {
   readonly see: (seen: Seen) => void
-}
-
-interface LoadRates extends PurchaseRates, TheftRates {
-  /** How long a payment may be presented, in milliseconds. */
-  readonly deadline: number
-  /** Share of the honest purchases that are made at a swindler. */
-  readonly swindles: number
 }
 
 /** Payments that one user may have in flight. */
@@ -60,7 +54,7 @@ export async function flushingUntil<T>(
 
 export class PurchaseLoad {
   readonly #market: Market
-  readonly #rates: LoadRates
+  readonly #rates: Manifest['load']
   readonly #options: PlanOptions & PurchaseLoadOptions
   readonly #random: SeededRandom
   readonly #customers: Customer[] = []
@@ -71,7 +65,7 @@ export class PurchaseLoad {
   #thief: Thief | undefined
   #swindler: Swindler | undefined
 
-  private constructor(market: Market, rates: LoadRates, options: PurchaseLoadOptions) {
+  private constructor(market: Market, rates: Manifest['load'], options: PurchaseLoadOptions) {
     this.#market = market
     this.#rates = rates
     const { banks, auditors, tokenValue } = market
@@ -80,7 +74,7 @@ export class PurchaseLoad {
   }
 
   /** Creates the users with their tokens. */
-  static async open(market: Market, rates: LoadRates, options: PurchaseLoadOptions): Promise<PurchaseLoad> {
+  static async open(market: Market, rates: Manifest['load'], options: PurchaseLoadOptions): Promise<PurchaseLoad> {
     const load = new PurchaseLoad(market, rates, options)
     load.#customers.push(...(await openCustomers(market, plansOf(rates, load.#options), rates.deadline)))
     if (rates.thefts > 0) load.#thief = await Thief.open(market.files, rates, options.seed)

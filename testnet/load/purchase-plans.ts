@@ -1,24 +1,11 @@
 // Draws the purchases of an experiment from a seed, at the rate and with the cheats of its file.
+import type { Manifest } from '../experiments/manifest.ts'
 import { SeededRandom } from '../shared/random.ts'
 import type { CustomerPlan } from './customers.ts'
 import type { Behaviour, Purchase } from './trace/trace.ts'
 
-type Cheat = 'doubleSpend' | 'altered' | 'forged' | 'doubleSelling' | 'twoVendors'
-
 /** The part of an experiment's `load` that purchases follow. */
-export interface PurchaseRates {
-  readonly users: number
-  /** Payments per second, of all users together. */
-  readonly rate: number
-  /** Tokens of a payment, at most. */
-  readonly tokens: number
-  /** Forged tokens in a forged payment, at most. */
-  readonly forgeries?: number | undefined
-  /** Share of the purchases after which the user gives a token back to the bank. */
-  readonly returns: number
-  /** Share of the payments that cheat, by what they do. */
-  readonly cheats: Readonly<Record<Cheat, number>>
-}
+type PurchaseRates = Pick<Manifest['load'], 'users' | 'rate' | 'tokens' | 'forgeries' | 'cheats'>
 
 /** What the plans need to know of the network. */
 export interface PlanOptions {

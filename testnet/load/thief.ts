@@ -1,6 +1,7 @@
 // An admitted auditor that puts payments into its own blocks although they name another one, to be the first to use
 // their tokens. It sees them as soon as a wallet has signed them.
 import { zeroDigest } from '../../proto/hash.ts'
+import type { Manifest } from '../experiments/manifest.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
@@ -13,12 +14,7 @@ export const thiefClient = 'thief'
 
 const lookEveryMs = 20
 
-export interface TheftRates {
-  /** Share of the payments of honest users that are stolen. */
-  readonly thefts: number
-  /** W0 of the auditors. */
-  readonly blockSize: number
-}
+type TheftRates = Pick<Manifest['load'], 'thefts' | 'blockSize'>
 
 export class Thief {
   readonly #client: GenesisClient

@@ -1,10 +1,11 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
 import { checkOf, nothingUnsold, sumOf } from '../../../cli/auditor/audit.ts'
+import type { BooksJson } from '../../../cli/bank/json.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { eventOf } from '../../../cli/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { blocksAt, type Market, type Operator, reconcile, statementAt } from '../../load/market.ts'
+import { type AuditorAnswer, blocksAt, type Market, type Operator, reconcile, statementAt } from '../../load/market.ts'
 import type { PurchaseLoad } from '../../load/purchase-load.ts'
 import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
@@ -16,28 +17,10 @@ import type { StoredChain } from './stores.ts'
 const answerLimitMs = 15_000
 const flushLimitMs = 20_000
 
-interface BankRow {
+interface BankRow extends Omit<BooksJson['outstandingTokens'][number], 'outstanding' | 'value'> {
   readonly bank: string
-  readonly publication: number
-  /** In ISO 8601. */
-  readonly expiry: string
-  readonly issued: number
-  readonly redeemed: number
-  readonly returned: number
-  readonly expired: number
   /** The books say that a thief has made it. */
   readonly isUnpaid: boolean
-}
-
-interface AuditorBooks {
-  readonly decided: { readonly margin: string; readonly covered: string }
-}
-
-interface Flushed {
-  readonly outbox: {
-    readonly transfers: { readonly open: number }
-    readonly redemptions: { readonly open: number; readonly stranded?: number }
-  }
 }
 
 /** What somebody has paid for tokens, by the banks' books, and got, by the wallets'. */
@@ -70,7 +53,7 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
   const flushed = await Promise.all(
     [...network.auditors.values()].map(async auditor => {
       try {
-        const told = await atMost(limitMs, auditor<Flushed>('POST', '/flush', {}))
+        const told = await atMost(limitMs, auditor<AuditorAnswer<'flush'>>('POST', '/flush', {}))
         if (!told) return false
         const { transfers, redemptions } = told.outbox
         return transfers.open === 0 && redemptions.open === (redemptions.stranded ?? 0)
@@ -138,13 +121,8 @@ async function buyersOf(
   return buyers
 }
 
-interface BankBooks {
-  readonly outstandingTokens: readonly BankRow[]
-  readonly stolen: { readonly publications: readonly number[] }
-}
-
 async function issuedBy([bank, call]: readonly [string, Operator]): Promise<BankRow[]> {
-  const books = await atMost(answerLimitMs, call<BankBooks>('GET', '/books'))
+  const books = await atMost(answerLimitMs, call<BooksJson>('GET', '/books'))
   if (!books) throw new MupibError('timeout', `${bank} does not show its books`)
   return books.outstandingTokens.map(row => ({
     ...row,
@@ -209,7 +187,7 @@ export async function readBooks(
   ).flat()
   const insurance = await Promise.all(
     [...network.auditors].map(async ([name, auditor]) => {
-      const { decided } = await auditor<AuditorBooks>('GET', '/books')
+      const { decided } = await auditor<AuditorAnswer<'books'>>('GET', '/books')
       const [withheld, loss] = [BigInt(decided.margin), BigInt(decided.covered)]
       const deficit = loss > withheld ? loss - withheld : 0n
       return {
@@ -230,18 +208,10 @@ export async function readBooks(
   return { removedBanks, issued, filled, abandoned, buyers, accounts, insurance }
 }
 
-interface ShownBlock {
-  readonly digest: string
-  readonly state: string
-  readonly latencyMs: number
-  /** Of the ledger block, in ISO 8601. */
-  readonly time: string
-}
-
 /** Asks an auditor for its blocks. One whose certificate was revoked may be away for good. */
-async function blocksOf(auditor: Operator): Promise<readonly ShownBlock[]> {
+async function blocksOf(auditor: Operator): Promise<AuditorAnswer<'blocks'>> {
   try {
-    return (await atMost(answerLimitMs, blocksAt<ShownBlock>(auditor))) ?? []
+    return (await atMost(answerLimitMs, blocksAt(auditor))) ?? []
   } catch (error) {
     unlessBug(error)
     return []
@@ -255,8 +225,9 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
       const blocks = await blocksOf(call)
       return (
         blocks
+          .filter(block => block.state === 'decided')
           // a recovery does not know how long the lost store had waited
-          .filter(({ state, latencyMs }) => state === 'decided' && latencyMs > 0)
+          .filter(({ latencyMs }) => latencyMs > 0)
           .map(({ digest, latencyMs, time }) => ({
             type: 'verdict' as const,
             at: Date.parse(time),

@@ -3,6 +3,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import * as path from 'node:path'
+import type { BooksJson } from '../../../cli/bank/json.ts'
 import { unlessAborted } from '../../../cli/shared/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { killActor, restartActor } from '../../network/control.ts'
@@ -13,7 +14,7 @@ import { SeededRandom } from '../../shared/random.ts'
 import { askProgram } from '../../shared/run-program.ts'
 import { forAll, pause } from '../../shared/waiting.ts'
 import { forkTypeScript } from '../../shared/worker-pool.ts'
-import { type Market, openMarket, openUser, reconcile } from '../market.ts'
+import { type AuditorAnswer, type Market, openMarket, openUser, reconcile } from '../market.ts'
 import type { ShopperReport } from './shopper.ts'
 
 export interface CrashOptions {
@@ -100,18 +101,13 @@ export async function crashPayments(
     for (const { child } of shoppers.values()) child.send('stop', () => {})
     const reports = await unlessAborted(signal, Promise.all([...shoppers.values()].map(({ report }) => report)))
     progress('the auditor sends what is queued, and the books are held against each other')
-    const { outbox } = await network.auditor<{ outbox: Outbox }>('POST', '/flush', {})
+    const { outbox } = await network.auditor<AuditorAnswer<'flush'>>('POST', '/flush', {})
     const { faults, ...counted } = await count(network, reports, signal)
     const isThrough = outbox.transfers.open === 0 && outbox.redemptions.open === 0
     return { kills, ...counted, faults: isThrough ? faults : [`the outbox holds ${JSON.stringify(outbox)}`, ...faults] }
   } finally {
     for (const { child } of shoppers.values()) child.kill('SIGKILL')
   }
-}
-
-interface Outbox {
-  readonly transfers: { readonly open: number; readonly lastFailure?: string }
-  readonly redemptions: { readonly open: number; readonly lastFailure?: string }
 }
 
 type TokenState = 'issued' | 'redeemed' | 'outstanding'
@@ -131,7 +127,7 @@ async function count(
   const expect = (holds: boolean, what: string): void => {
     if (!holds) faults.push(what)
   }
-  const books = await network.bank<{ outstandingTokens: Record<TokenState, number>[] }>('GET', '/books')
+  const books = await network.bank<BooksJson>('GET', '/books')
   const booked = (state: TokenState): number => sum(books.outstandingTokens.map(row => row[state]))
   const free = reports.flatMap(report => report.free)
   const spent = sum(reports.map(report => report.spent))

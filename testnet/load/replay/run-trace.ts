@@ -1,6 +1,7 @@
 // Replaying a trace from end to end: users funded, purchases made, the queue flushed, one proof of each verdict kind and the books checked.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import type { EvidenceItem } from '../../../cli/evidence/evidence.ts'
 import { writeAtomic } from '../../../cli/shared/files.ts'
 import { toJson } from '../../../cli/shared/output.ts'
 import type { VerifiedFile } from '../../../cli/verify/verify.ts'
@@ -8,15 +9,13 @@ import type { Progress } from '../../network/network.ts'
 import { environment } from '../../shared/environment.ts'
 import { askProgram, type ProgramResult, runProgram } from '../../shared/run-program.ts'
 import { closeAll } from '../customers.ts'
-import { blocksAt, type Market, reconcile } from '../market.ts'
+import { type AuditorAnswer, blocksAt, type Market, reconcile } from '../market.ts'
 import type { Customer } from '../shop.ts'
 import type { Purchase } from '../trace/trace.ts'
 import { outcomesCsv } from './outcomes.ts'
 import { openReplay, replay, trustOf } from './replay.ts'
 import {
-  type BooksSummary,
   type DecidedBlock,
-  type FindingSummary,
   type ProofCheck,
   type ReplaySummary,
   summarize,
@@ -69,7 +68,7 @@ function progressOf(total: number, progress: Progress): (done: number) => void {
 }
 
 const decidedBlocks = async ({ auditor }: Market): Promise<DecidedBlock[]> =>
-  (await blocksAt<DecidedBlock>(auditor)).filter(({ state }) => state === 'decided')
+  (await blocksAt(auditor)).filter(block => block.state === 'decided')
 
 /** Runs a trace through a network whose services answer. */
 export async function runTrace(
@@ -102,12 +101,8 @@ export async function runTrace(
     const [checks, reconciled, { decided }, findings, trustStates] = await Promise.all([
       checkProofs(blocks, network, proofsDir, signal),
       reconcile(network, signal),
-      network.auditor<Pick<BooksSummary, 'decided'>>('GET', '/books'),
-      askProgram<FindingSummary[]>(
-        ['evidence', 'list', '--dir', files.dir],
-        'the evidence could not be listed',
-        signal,
-      ),
+      network.auditor<AuditorAnswer<'books'>>('GET', '/books'),
+      askProgram<EvidenceItem[]>(['evidence', 'list', '--dir', files.dir], 'the evidence could not be listed', signal),
       Promise.all(customers.map(async ({ shopper }) => [shopper.name, await trustOf(network, shopper)] as const)),
     ])
     const summary = {

@@ -1,37 +1,28 @@
 // The summary of a replay: from the outcomes of its purchases and the blocks that the auditor got verdicts for.
 
+import type { Reconciled } from '../../../cli/auditor/reconcile.ts'
 import { trustLegend } from '../../../cli/auditor/trust-commands.ts'
+import type { EvidenceItem } from '../../../cli/evidence/evidence.ts'
 import { pairs, table } from '../../../cli/shared/output.ts'
 import { percentile, rounded } from '../../../cli/shared/statistics.ts'
-import type { Digest } from '../../../proto/hash.ts'
 import type { Verdict } from '../../../proto/verdict.ts'
 import { type Environment, environmentText } from '../../shared/environment.ts'
 import { groupBy } from '../../shared/lists.ts'
+import type { AuditorAnswer } from '../market.ts'
 import type { Outcome } from '../shopper.ts'
 import { isHonestUser } from '../trace/trace.ts'
 import { resultText } from './outcomes.ts'
 
-/** A decided token block as the auditor lists it. */
-export interface DecidedBlock {
-  readonly digest: Digest
-  readonly state: string
-  readonly latencyMs: number
+type ListedBlock = Extract<AuditorAnswer<'blocks'>[number], { state: 'decided' }>
+type DecidedToken = Pick<ListedBlock['tokens'][number], 'serial' | 'payload' | 'verdict' | 'use'>
+
+/** A decided token block, as far as a replay looks at it. */
+export interface DecidedBlock extends Pick<ListedBlock, 'digest' | 'state' | 'latencyMs'> {
   readonly tokens: readonly DecidedToken[]
 }
 
-interface DecidedToken {
-  readonly serial: string
-  readonly payload: Digest
-  readonly verdict: Verdict
-  readonly use: string
-}
-
 /** How far a user is trusted, as the auditor tells it. */
-export interface UserTrust {
-  readonly gamma: number
-  readonly trust: string
-  readonly blockSize: number
-}
+export type UserTrust = Pick<AuditorAnswer<'trust'>[number], 'gamma' | 'trust' | 'blockSize'>
 
 export interface ProofCheck {
   readonly verdict: Verdict
@@ -59,26 +50,7 @@ export interface UserSummary {
 }
 
 /** What `auditor books` and `auditor books --reconcile` say, as far as the summary shows it. Amounts in minor units, as decimal strings. */
-export interface BooksSummary {
-  readonly holds: boolean
-  readonly checks: readonly { readonly check: string; readonly holds: boolean }[]
-  readonly decided: {
-    readonly paid: string
-    readonly margin: string
-    readonly received: string
-    readonly covered: string
-    readonly risk: string
-    readonly grossLoss: string
-  }
-}
-
-/** A line of `evidence list`. */
-export interface FindingSummary {
-  readonly kind: string
-  /** Name of the guilty party. */
-  readonly guilty: string
-  readonly role: string
-}
+type BooksSummary = Pick<Reconciled, 'holds' | 'checks'> & Pick<AuditorAnswer<'books'>, 'decided'>
 
 export interface ReplaySummary {
   readonly purchases: number
@@ -105,7 +77,7 @@ export interface ReplaySummary {
   readonly faults: readonly string[]
   readonly books: BooksSummary
   /** Who cheated, as the auditor and the validators can prove it. */
-  readonly findings: readonly FindingSummary[]
+  readonly findings: readonly EvidenceItem[]
   readonly proofs: readonly ProofCheck[]
   /** Folder of the proof files and of the genesis file by which they are checked, where they are kept. */
   readonly proofsDir?: string
@@ -233,7 +205,7 @@ function booksText({ holds, decided, checks }: BooksSummary): string {
 }
 
 /** How often each party was caught at what. */
-function findingsText(findings: readonly FindingSummary[]): string {
+function findingsText(findings: readonly EvidenceItem[]): string {
   const counts = countsBy(findings, ({ kind, guilty, role }) => `${role} ${guilty}: ${kind.replaceAll('_', ' ')}`)
   return table(
     Object.entries(counts),
