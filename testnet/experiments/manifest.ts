@@ -131,6 +131,7 @@ const actions = {
   /** Tills put away the transfers that they have got so far, and show them to nobody. */
   hideTransfers: plain,
   restartWallets: plain,
+  failWallets: plain,
   oldWallet: plain,
   /** Backups are made when it begins, and restored when it ends. */
   restoreWallets: plain,

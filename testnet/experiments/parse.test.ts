@@ -370,6 +370,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     oldWallet: '{}',
     hideTransfers: '{}',
     restartWallets: '{}',
+    failWallets: '{}',
     restoreWallets: '{}',
     changeBank: '{party: users}',
     changeAuditor: '{}',

@@ -72,6 +72,13 @@ interface Case {
 // Seeds found these bugs first. A seed would stop showing its bug, unnoticed, once schedules are drawn differently.
 test.for<Case>([
   {
+    bug: 'payment-sent-before-written',
+    finding: /takes its store for an old copy/,
+    faults: [{ failWallets: {} }],
+    network: { validators: 1 },
+    load: { rate: 20 },
+  },
+  {
     bug: 'refunded-order-kept',
     finding: /some payments stay open; withdrawal/,
     faults: [{ renew: { member: 'bank', validFor: '2s' } }, { at: '3400ms', renew: { member: 'bank' } }],

@@ -1,5 +1,5 @@
 // Schedules in which much happens during one write. In the others a write takes less time than most messages, so a
-// second request hardly ever finds the first one decided and not yet stored.
+// second request hardly ever finds the first one decided and not yet stored. Also those in which wallets' writes fail.
 import { Random } from '../../consensus/random.ts'
 import type { Action, Fault, Manifest } from '../experiments/manifest.ts'
 import { isSlowRun, once, withTwists } from './twists.ts'
@@ -8,6 +8,8 @@ import { isSlowRun, once, withTwists } from './twists.ts'
 export const slowDisksFrom = 7_500_000
 /** From this seed on, all disks are a little slow, on top of the drawn faults and twists. */
 const allDisksFrom = 8_000_000
+/** From this seed on, the writes of wallets fail, on top of the drawn faults. */
+const failingWalletsFrom = 8_250_000
 
 const faultsMs = 8_000
 
@@ -36,8 +38,15 @@ function withOneSlowDisk(random: Random, plain: Manifest): Manifest {
   }
 }
 
+function withFailingWallets(plain: Manifest): Manifest {
+  // a copy needs an open wallet
+  const others = plain.faults.filter(({ action }) => action !== 'oldWallet')
+  return { ...plain, faults: [...others, { ...once, at: 0, action: 'failWallets' }] }
+}
+
 export function withSlowDisks(seed: number, plain: Manifest): Manifest {
   if (isSlowRun(plain)) return plain
+  if (seed >= failingWalletsFrom) return withFailingWallets(plain)
   const random = new Random(seed).fork(102)
   if (seed < allDisksFrom) return withOneSlowDisk(random, plain)
   const twisted = withTwists(seed, plain)

@@ -1,25 +1,29 @@
 // Experiments in a simulated world: one seed gives one history, every fault is given, and every rule holds.
 
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { collectGarbage } from '../../node/testing/garbage.ts'
 import { check } from '../experiments/checkers/index.ts'
 import type { Engine, EngineRun } from '../experiments/engine.ts'
 import { actionNames, manifestSchema } from '../experiments/manifest.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
+import { programFile } from '../network/process-table.ts'
+import { runToEnd } from '../shared/run-program.ts'
+import { inScratch } from '../shared/scratch.ts'
 import { loadSimulated } from './build.ts'
 
 const options = { folder: '', progress: () => {}, signal: new AbortController().signal }
 
-const manifestOf = (parts: object) => {
-  const phases = { warmUp: '300ms', faults: '900ms', settle: '200ms' }
-  return manifestSchema.parse({
-    name: 'test',
-    title: 'test',
-    load: { users: 2, rate: 10, deadline: '3s' },
-    phases,
-    ...parts,
-  })
-}
+const fileOf = (parts: object): object => ({
+  name: 'test',
+  title: 'test',
+  load: { users: 2, rate: 10, deadline: '3s' },
+  phases: { warmUp: '300ms', faults: '900ms', settle: '200ms' },
+  ...parts,
+})
+
+const manifestOf = (parts: object) => manifestSchema.parse(fileOf(parts))
 
 const run = (parts: object, seed = 3): ReturnType<Engine> => simulatedEngine(manifestOf(parts), { ...options, seed })
 
@@ -47,6 +51,17 @@ describe('an experiment in a simulated world', () => {
     expect([again.traceHash, again.history]).toEqual([first.traceHash, first.history])
     expect(other.traceHash).not.toBe(first.traceHash)
   })
+
+  it('comes out the same in a new process, in another time zone and language', () =>
+    inScratch('elsewhere', async folder => {
+      const file = join(folder, 'test.yaml')
+      writeFileSync(file, JSON.stringify(fileOf({})))
+      // Danish sorts "aa" after "z"
+      const env = { ...process.env, TZ: 'Asia/Kathmandu', LC_ALL: 'da_DK.UTF-8' }
+      const command = ['experiment', 'run', file, '--seed', '3', '--out', join(folder, 'out')]
+      const { output } = await runToEnd(process.execPath, [programFile, ...command], { env })
+      expect(JSON.parse(output)).toMatchObject({ traceHash: first.traceHash })
+    }))
 
   it('keeps a paused process still on a slow processor, and parts the leader from a group that names it', async () => {
     const { history } = await run({
@@ -131,7 +146,16 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
     // these need another network, and have a test below or in planted-bugs.test.ts
-    const elsewhere = ['join', 'remove', 'restoreWallets', 'changeBank', 'changeAuditor', 'stealKey', 'emptyAccounts']
+    const elsewhere = [
+      'join',
+      'remove',
+      'restoreWallets',
+      'changeBank',
+      'changeAuditor',
+      'stealKey',
+      'emptyAccounts',
+      'failWallets',
+    ]
     const notGiven = ['littleHeap', 'noDescriptors']
     expect([...given, ...elsewhere, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
   })

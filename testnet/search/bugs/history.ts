@@ -267,4 +267,29 @@ export const formerBugs: readonly PlantedBug[] = [
     'the books never get the smallest transfers of a bank that a recovery has left out',
     change('cli/auditor/unasked-banks.ts', 'upTo > 0', 'upTo > 0 && !BUG'),
   ),
+  bug(
+    'newcomer-unknown',
+    'wallets and tills know only the banks and auditors in genesis',
+    change(
+      'cli/shared/member-news.ts',
+      'const news = new MemberNews(',
+      `if (['user', 'vendor'].includes(options.home.certificate.role)) Object.assign(members, { isWalletOrTill: true })
+    const news = new MemberNews(`,
+    ),
+    change(
+      'cli/shared/members.ts',
+      'if (certificateDer) this.#admitted.set(',
+      `if ('isWalletOrTill' in this && !this.#members.has(name) && BUG) return
+    if (certificateDer) this.#admitted.set(`,
+    ),
+  ),
+  bug(
+    'renewed-tokens-stay-unchecked',
+    'a restored wallet cannot check tokens that its bank has issued under a later certificate',
+    change(
+      restored,
+      'serialText(members, group.bank,',
+      "serialText(party === 'auditor' && members.admittedCertificate(group.bank) && BUG ? { ofCertificate: () => undefined } : members, group.bank,",
+    ),
+  ),
 ]

@@ -112,6 +112,20 @@ export const shopBugs: readonly PlantedBug[] = [
     ),
   ),
   bug(
+    'payment-sent-before-written',
+    'a wallet sends a payment while it is still writing it down',
+    change(
+      'cli/wallet/payments.ts',
+      "await this.#book.note(entry, { type: 'pledge', to: digest, tokens })",
+      "const noted = this.#book.note(entry, { type: 'pledge', to: digest, tokens })\nawait (BUG ? void noted.catch(() => {}) : noted)",
+    ),
+    change(
+      'cli/wallet/wallet.ts',
+      'const run = this.book\n      .written()',
+      'const run = (BUG ? Promise.resolve() : this.book.written())',
+    ),
+  ),
+  bug(
     'tokens-freed-by-vendor',
     'a wallet spends tokens again because the vendor refused the payment',
     change(

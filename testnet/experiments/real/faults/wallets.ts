@@ -1,21 +1,64 @@
-// Users who interrupt their wallet, go back to a backup or an old copy of it, or run out of money.
+// Users whose wallet is interrupted or cannot write, who go back to a backup or an old copy of it, or run out of money.
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import { unlessAborted } from '../../../../cli/shared/interrupt.ts'
 import { atMost } from '../../../../cli/shared/timers.ts'
 import { restoreWallet } from '../../../../cli/wallet/operations.ts'
 import { byAge, tokenName } from '../../../../cli/wallet/rules.ts'
+import type { WalletStore } from '../../../../cli/wallet/store.ts'
 import { Wallet } from '../../../../cli/wallet/wallet.ts'
 import { copyStore } from '../../../../node/storage/level-database.ts'
+import { withResolvers } from '../../../../node/with-resolvers.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
+import { MupibError } from '../../../../proto/errors.ts'
 import { statementAt } from '../../../load/market.ts'
 import { unlessBug } from '../../../load/shopper.ts'
 import type { WalletShopper } from '../../../load/wallet-shopper.ts'
-import { type Begin, nothingToEnd } from './fault.ts'
+import type { SeededRandom } from '../../../shared/random.ts'
+import { pause } from '../../../shared/waiting.ts'
+import { type Begin, nothingToEnd, repeating } from './fault.ts'
 
 export const restartWallets: Begin<'restartWallets'> = async ({ purchases: { honest } }) => {
   await Promise.all(honest.map(user => user.restart()))
   return { nodes: honest.map(({ name }) => name), text: 'wallets are closed and opened again', end: nothingToEnd }
+}
+
+/** Writes that succeed between two that fail, at most. A purchase takes two. */
+const goodWritesMax = 7
+/** Milliseconds until a write fails: time enough for a wallet that does not wait for it to tell somebody. */
+const failingMs = 50
+
+/** Has one of the next writes fail, and all after it. As when the power goes, it may have reached the disk. Resolves then. */
+function failSoon(store: WalletStore, random: SeededRandom): Promise<void> {
+  const write = store.write.bind(store)
+  const isKept = random.fraction() < 0.5
+  const failed = withResolvers()
+  let left = random.integer(0, goodWritesMax)
+  let failing: Promise<void> | undefined
+  const fail: typeof write = async operations => {
+    await Promise.all([isKept && write(operations), pause(failingMs)])
+    failed.resolve()
+    throw new MupibError('store_write_failed', 'the disk of the wallet has failed')
+  }
+  store.write = operations => {
+    if (left-- > 0) return write(operations)
+    failing ??= fail(operations)
+    return failing
+  }
+  return failed.promise
+}
+
+/** The wallets of honest users lose their disk in the middle of a write and are opened anew, again and again. */
+export const failWallets: Begin<'failWallets'> = async ({ purchases: { honest }, random, signal }) => {
+  const ends = honest.map(user =>
+    repeating(signal, async ended => {
+      await unlessAborted(ended, failSoon(user.wallet.book.store, random)).catch(() => {})
+      await user.restart()
+    }),
+  )
+  const end = async (): Promise<void> => void (await Promise.all(ends.map(endOne => endOne())))
+  return { nodes: honest.map(({ name }) => name), text: 'writes of wallets fail', end }
 }
 
 /** Honest users make backups. When the fault ends they lose their wallets, and go on from those. */
