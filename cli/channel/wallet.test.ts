@@ -547,6 +547,16 @@ describe('a channel of a wallet', () => {
     expect(await pair.pay(64, { ahead: 64 })).toMatchObject({ paid: 0, ended: 'the vendor has ended the channel' })
   })
 
+  it('opens at a bank that has renewed its certificate', async () => {
+    const pair = await Pair.start()
+    const { world, till } = pair
+    await world.renewBank()
+    await until(() => till.till.home.members.bankOf(world.bank.home.fingerprint) !== undefined)
+    await pair.open(10)
+    expect(await pair.pay(2)).toMatchObject({ paid: 2 })
+    expect(await pair.balances()).toMatchObject({ escrow: 20n })
+  })
+
   it('gets no claim under a new key of its vendor, which would take the place of a good one', async () => {
     const pair = await Pair.start()
     const channel = await pair.open()
