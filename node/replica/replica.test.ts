@@ -1,7 +1,7 @@
 // What a replica says while it writes or is behind, and when records are work.
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { Message } from '../../consensus/types.ts'
-import { type Block, createBlock, encodeBlock, signProposal, signVote } from '../../proto/chain.ts'
+import { type Block, createBlock, encodeBlock, signProposal, signVote, type Vote } from '../../proto/chain.ts'
 import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import {
   type Membership,
@@ -61,6 +61,12 @@ function propose({ home: { network, tip } }: TestLedger, replica: Replica, view:
   })
 }
 
+/** Sends v0 the votes of two others, which make a quorum with its own. */
+function receiveVotes({ home: { network } }: TestLedger, replica: Replica, ballot: Vote): void {
+  for (const signer of [1, 3])
+    replica.receive(signer, { type: 'vote', vote: signVote(network, ballot, signer, keyOf(`validator-${signer}`)) })
+}
+
 /** Has v0 vote for a block with one record, which only its proposal has brought. */
 async function afterVoting() {
   const ledger = await TestLedger.open(await testGenesis())
@@ -78,17 +84,12 @@ async function afterVoting() {
 /** Goes on to where it has signed the last vote of the finalization, and holds back the write of that vote. */
 async function whileWriting() {
   const { ledger, replica, record, vote } = await afterVoting()
-  const { network, database } = ledger.home
+  const { database } = ledger.home
   const disk = { resolve: ignore, reject: (_: Error) => {} }
   const written = new Promise<void>((resolve, reject) => Object.assign(disk, { resolve, reject }))
   const write = vi.spyOn(database, 'write')
   write.mockImplementationOnce((...batch) => written.then(() => database.write(...batch)))
-  for (const kind of ['notarize', 'finalize'] as const)
-    for (const signer of [1, 3])
-      replica.receive(signer, {
-        type: 'vote',
-        vote: signVote(network, { ...vote, kind }, signer, keyOf(`validator-${signer}`)),
-      })
+  for (const kind of ['notarize', 'finalize'] as const) receiveVotes(ledger, replica, { ...vote, kind })
   await until(() => write.mock.calls.length > 0)
   return { ledger, replica, record, disk, answer: replica.answer(3, { type: 'certificates', view: 1 }) }
 }
@@ -111,11 +112,7 @@ it('syncs three times for a block: its two votes and the commit, and never for a
     const ownVote = () =>
       sent.flatMap(message => (message.type === 'vote' && message.vote.kind === kind ? message.vote : []))[0]
     await until(() => ownVote() !== undefined)
-    for (const signer of [1, 3])
-      replica.receive(signer, {
-        type: 'vote',
-        vote: signVote(ledger.home.network, ownVote()!, signer, keyOf(`validator-${signer}`)),
-      })
+    receiveVotes(ledger, replica, ownVote()!)
   }
   await until(() => ledger.home.chain.tipHeight() === 1)
   expect(write.mock.calls.filter(([, { sync }]) => sync)).toHaveLength(3)

@@ -9,7 +9,7 @@ import * as path from 'node:path'
 import { promisify } from 'node:util'
 import { MupibError } from '../../proto/errors.ts'
 import { inScratch } from '../shared/scratch.ts'
-import { pause } from '../shared/waiting.ts'
+import { holdsWithin, pause } from '../shared/waiting.ts'
 import { type Measured, measure } from './bench-network.ts'
 import { tokensPerBlock } from './block-load.ts'
 import type { Contender } from './throughput.ts'
@@ -220,12 +220,11 @@ const nodeEnded = (): MupibError =>
   })
 
 function contenderAt(rpc: Rpc, nodes: number, startMeasuring: () => () => Measured, signal: AbortSignal): Contender {
-  const until = async (holds: () => Promise<boolean>): Promise<void> => {
-    while (!(await holds())) {
-      await pause(50, signal)
+  const until = (holds: () => Promise<boolean>): Promise<boolean> =>
+    holdsWithin(Number.POSITIVE_INFINITY, 50, () => {
       signal.throwIfAborted()
-    }
-  }
+      return holds()
+    })
   /** A load replaces each transaction that it sees in a block, so none of an earlier load may be left. */
   const idle = async (): Promise<void> => {
     for (let node = 0; node < nodes; node++)

@@ -1,16 +1,16 @@
 // Bytes per token, counted without a network or a disk. `mupib bench sizes` adds what LevelDB and the links take.
 import { expect, test } from 'vitest'
+import { seedOfName } from '../../node/testing/client.ts'
 import { TestLedger } from '../../node/testing/ledger.ts'
 import { zeroDigest } from '../../proto/hash.ts'
 import { decodeRecord, type Publication } from '../../proto/records.ts'
-import { keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
+import { testGenesis } from '../../proto/testing/fixtures.ts'
 import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { tokensPerBlock } from './block-load.ts'
 import { transactionBytes } from './cometbft.ts'
 import { prepareUser } from './prepared-user.ts'
 
 const blocks = 32
-const seedOf = (name: string): Uint8Array => keyOf(name).secret().subarray(0, 32)
 
 test('a token takes 94 bytes in its record, and at most 165 in the rows of a store', async () => {
   const ledger = await TestLedger.open(await testGenesis())
@@ -19,8 +19,8 @@ test('a token takes 94 bytes in its record, and at most 165 in the rows of a sto
   const auditor = ledger.genesis.members.find(({ role }) => role === 'auditor')!
   const user = prepareUser({
     heading: { network, signer: auditor.certificate.fingerprint },
-    bankSeed: seedOf('bank'),
-    auditorSeed: seedOf('auditor'),
+    bankSeed: seedOfName('bank'),
+    auditorSeed: seedOfName('auditor'),
     group: { bank, publication: 1, value, issuedAt, payBy, expiry },
     blocks,
     tokensPerBlock,
