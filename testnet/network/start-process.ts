@@ -7,6 +7,7 @@ import { type RunInfo, readRunFile } from '../../cli/shared/run-file.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { clockArguments } from './clock/clock.ts'
 import type { Actor } from './folders.ts'
+import { heapFlags } from './heap-flags.ts'
 import { errorInLog, lastLogLines } from './logs.ts'
 import { programFile, signalProcess } from './process-table.ts'
 
@@ -62,7 +63,7 @@ function whenEnded(child: ChildProcess): Promise<ProcessEnd> {
 
 function commandOf(actor: Actor, { nodeOptions = [], options = [], descriptors }: Launch): [string, readonly string[]] {
   const preloads = [...(ownedNetworks.has(actor.dir) ? ['--import', lifeline] : []), ...clockArguments(actor)]
-  const args = [...nodeOptions, ...preloads, programFile, ...actor.command, ...options]
+  const args = [...heapFlags, ...nodeOptions, ...preloads, programFile, ...actor.command, ...options]
   if (descriptors === undefined) return [process.execPath, args]
   return ['sh', ['-c', `ulimit -n ${descriptors}; exec "$0" "$@"`, process.execPath, ...args]]
 }
