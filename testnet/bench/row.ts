@@ -1,7 +1,8 @@
 // What a benchmark is asked for, and what it yields: rows that scripts compare, as a table, JSON and CSV.
+
+import { csv } from '../../cli/shared/csv.ts'
 import { type Column, table } from '../../cli/shared/output.ts'
 import { percentile, rounded } from '../../cli/shared/statistics.ts'
-import { csv } from '../shared/csv.ts'
 
 export interface BenchOptions {
   /** How long it measures; some do so more than once. */

@@ -1,13 +1,16 @@
 // Many runs as CSV files for other programs: a line for each run, and one for each stretch of time of each run. docs/experiments.md
 // describes the columns.
-import { csv } from '../shared/csv.ts'
+import { csv } from '../../cli/shared/csv.ts'
 import type { RunResult, RunsReport } from './measures.ts'
 
 const digits = 3
 
+/** The values of a sweep are kept as they were typed. A negative number must not be written as text. */
+const cellOf = (value = ''): string | number => (/^-\d+(\.\d{1,3})?$/.test(value) ? Number(value) : value)
+
 /** What tells a run from the others. */
 const keysOf = ({ parameter, runs }: RunsReport, at: number) => ({
-  ...(parameter === undefined ? {} : { [parameter]: runs[at]!.value }),
+  ...(parameter === undefined ? {} : { [parameter]: cellOf(runs[at]!.value) }),
   seed: runs[at]!.seed,
 })
 
@@ -27,7 +30,7 @@ export const runsCsv = (report: RunsReport): string =>
       recovery_bound_ms: run.recoveryBoundMs,
       trace_hash: run.traceHash,
     })),
-    digits,
+    { digits },
   )
 
 /** `results` are those of the report's runs, in their order. */
@@ -48,5 +51,5 @@ export const seriesCsv = (report: RunsReport, results: readonly RunResult[]): st
         views_per_block: series.viewsPerBlock[at],
       })),
     ),
-    digits,
+    { digits },
   )
