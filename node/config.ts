@@ -1,10 +1,12 @@
 // A validator's local settings: paths, addresses, log level. Whatever must be equal at all nodes is in genesis
 // instead.
-import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { type ErrorCode, MupibError } from '../proto/errors.ts'
 import { type Genesis, parseGenesis } from '../proto/genesis.ts'
 import { type SigningKey, seedBytes, signingKeyFromSeed } from '../proto/keys.ts'
+import { limits } from '../proto/limits.ts'
+import { decodeText } from '../proto/text.ts'
+import { notJson, readAtMost, statPath } from './files.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
 export type LogLevel = (typeof logLevels)[number]
@@ -22,13 +24,18 @@ export interface ValidatorConfig {
   readonly logLevel: LogLevel
 }
 
+/** Largest config, key file or address book. */
+const settingsBytesMax = 4 * 1024 * 1024
+
 /**
- * Reads a file. Throws `bad_config` (missing or unreadable), `permission` or `too_many_files`, with the file's name.
+ * Reads a text file. Throws `bad_config` (missing or unreadable), `permission`, `too_many_files`, and `code` if the file
+ * is too large or not text.
  */
-function readTextFile(file: string, what: string): string {
+function readTextFile(file: string, what: string, code: ErrorCode = 'bad_config', bytesMax = settingsBytesMax): string {
   try {
-    return fs.readFileSync(file, 'utf8')
+    return decodeText(readAtMost(file, bytesMax, code), file, code)
   } catch (error) {
+    if (error instanceof MupibError) throw error
     const reason = (error as NodeJS.ErrnoException).code
     if (reason === 'EACCES' || reason === 'EPERM')
       throw new MupibError('permission', `may not read ${what} ${file}`, { hint: 'check who owns the file' })
@@ -47,7 +54,7 @@ function parseJson(text: string, file: string, code: ErrorCode = 'bad_config'): 
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw new MupibError(code, `${file} is not JSON: ${(error as Error).message}`)
+    throw notJson(error as Error, text, file, code)
   }
 }
 
@@ -104,7 +111,7 @@ export function readValidatorConfig(file: string): ValidatorConfig {
 
 /** Reads and checks the genesis file. Throws `bad_genesis` or `bad_config`. */
 export function readGenesis(file: string): Genesis {
-  return parseGenesis(readTextFile(file, 'the genesis file'))
+  return parseGenesis(readTextFile(file, 'the genesis file', 'bad_genesis', limits.genesisChars))
 }
 
 /** A seed with its signing key. */
@@ -119,8 +126,8 @@ export interface Identity {
  * is damaged.
  */
 export function readIdentity(file: string): Identity {
-  const text = readTextFile(file, 'the key file')
-  if (process.platform !== 'win32' && (fs.statSync(file).mode & 0o077) !== 0)
+  const text = readTextFile(file, 'the key file', 'bad_key')
+  if (process.platform !== 'win32' && (statPath(file).mode & 0o077) !== 0)
     throw new MupibError('permission', `${file} can be read by others`, { hint: `chmod 600 ${file}` })
   const fail = (wanted: string): never => {
     throw new MupibError('bad_key', `${file}: ${wanted}`)

@@ -1,4 +1,5 @@
-// PEM encoding of certificates (RFC 7468): strict base64, free white space between lines.
+// PEM encoding of certificates (RFC 7468): strict base64, free white space between lines, and any text around the
+// boundaries, such as the description that `openssl x509 -text` writes.
 import { fromBase64, toBase64 } from './bytes.ts'
 import { MupibError } from './errors.ts'
 import { limits } from './limits.ts'
@@ -14,10 +15,11 @@ export function derToPem(der: Uint8Array): string {
 
 /** Decodes exactly one certificate. Throws `bad_certificate`. */
 export function pemToDer(pem: string): Uint8Array {
-  const trimmed = pem.trim()
-  if (!trimmed.startsWith(begin) || !trimmed.endsWith(end) || trimmed.length < begin.length + end.length)
+  const [from, to] = [pem.indexOf(begin), pem.indexOf(end)]
+  if (from < 0 || to < from + begin.length)
     throw new MupibError('bad_certificate', `a certificate in PEM stands between ${begin} and ${end}`)
-  const base64 = trimmed.slice(begin.length, -end.length).replace(/\s+/g, '')
+  if (pem.includes(begin, to)) throw new MupibError('bad_certificate', 'several certificates where one is expected')
+  const base64 = pem.slice(from + begin.length, to).replace(/\s+/g, '')
   if (base64.length > Math.ceil(limits.certificateBytes / 3) * 4)
     throw new MupibError('bad_certificate', `a certificate of more than ${limits.certificateBytes} bytes`)
   if (base64 === '') throw new MupibError('bad_certificate', 'an empty certificate')

@@ -7,7 +7,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { lastStatementFile } from '../bank/json.ts'
 import { statementJsonOf } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
-import { linesOf, parseJsonFile, statOf } from '../shared/files.ts'
+import { linesOf, parseJsonText, statOf } from '../shared/files.ts'
 import type { AuditorHome } from './context.ts'
 import { type Paid, readPaid } from './paid-transfers.ts'
 
@@ -38,7 +38,7 @@ export async function* lastRows(home: AuditorHome, bank: string): AsyncGenerator
   for await (const line of linesOf(file, 'malformed')) {
     number += 1
     const where = `line ${number} of ${file}`
-    const fields = new FieldReader(parseJsonFile(line, where, 'malformed'), where, 'malformed')
+    const fields = new FieldReader(parseJsonText(line, where, 'malformed'), where, 'malformed')
     if (number === 1) checkHeading(fields, home, bank)
     else if (!fields.has('rows')) yield fields
     else if (fields.raw('rows') === number - 2) return

@@ -1,13 +1,15 @@
 // Arguments of the bank's commands: parties, numbers, and files with returns and answers.
-import { readFileSync } from 'node:fs'
+
 import { dirname, join } from 'node:path'
+import { readAtMost, readToEnd } from '../../node/files.ts'
 import { isHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isName } from '../../proto/records.ts'
 import { parseSerial } from '../../proto/serial.ts'
+import { decodeText } from '../../proto/text.ts'
 import { partyConfigFile, readCertificateFile } from '../shared/actor-home.ts'
-import { besideFile, parseJsonFile, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
+import { besideFile, parseJsonText, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
 import type { BooksOperations } from './operations.ts'
 
 /** Folders with parties that have an account; auditors are at the top of the network's folder. */
@@ -105,22 +107,28 @@ export function readAnswers(file: string): string[] {
   })
 }
 
+/** Largest file of answers that is read. */
+const answersBytesMax = 128 * 1024 * 1024
+
 function readText(file: string): string {
+  const name = file === '-' ? 'stdin' : file
   try {
-    return readFileSync(file === '-' ? 0 : file, 'utf8')
+    const bytes =
+      file === '-' ? readToEnd(0, name, answersBytesMax, 'bad_input') : readAtMost(file, answersBytesMax, 'bad_input')
+    return decodeText(bytes, name, 'bad_input')
   } catch (cause) {
-    throw new MupibError('bad_input', `cannot read ${file === '-' ? 'stdin' : file}`, { cause })
+    throw cause instanceof MupibError ? cause : new MupibError('bad_input', `cannot read ${name}`, { cause })
   }
 }
 
 const lines = (text: string): string[] =>
   text
-    .split('\n')
+    .split(/[\r\n]/)
     .map(line => line.trim())
     .filter(line => line !== '')
 
 function jsonAnswers(text: string, file: string): string[] {
-  const value = parseJsonFile(Buffer.from(text), file, 'bad_input') as { answers?: unknown } | unknown[]
+  const value = parseJsonText(Buffer.from(text), file, 'bad_input') as { answers?: unknown } | unknown[]
   const list = Array.isArray(value) ? value : value.answers
   return Array.isArray(list) ? list.map(String) : []
 }

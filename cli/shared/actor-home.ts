@@ -10,7 +10,7 @@ import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
 import type { FieldReader } from './config.ts'
-import { besideFile, readBytes, readConfig, statOf } from './files.ts'
+import { besideFile, readConfig, readText, statOf } from './files.ts'
 import type { Identity } from './identity.ts'
 import { Members } from './members.ts'
 import { type RunInfo, readRunFile } from './run-file.ts'
@@ -196,7 +196,7 @@ export function checkUnexpired({ certificate: { name, role, facts } }: Pick<Part
 /** Reads a certificate file. Throws `bad_certificate`, `permission`. */
 export function readCertificateFile(file: string): Certificate {
   const hint = 'a certificate is a file such as FOLDER/certificate.pem'
-  const pem = Buffer.from(readBytes(file, 'bad_certificate', 64 * 1024, hint)).toString('utf8')
+  const pem = readText(file, 'bad_certificate', 64 * 1024, hint)
   try {
     return parseCertificate(pem)
   } catch (cause) {

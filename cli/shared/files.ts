@@ -7,22 +7,22 @@ import {
   linkSync,
   openSync,
   readdirSync,
-  readFileSync,
   readSync,
   renameSync,
   rmdirSync,
   rmSync,
   type Stats,
-  statSync,
   writeSync,
 } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import { dirname, isAbsolute, join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { notJson, readAtMost, statPath } from '../../node/files.ts'
 import { syncPath } from '../../node/storage/folders.ts'
 import { fromHex, toHex } from '../../proto/bytes.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { publicKeyBytes, signingKeyFromSeed } from '../../proto/keys.ts'
+import { asUtf8, type ByteSource, decodeText, textPieces } from '../../proto/text.ts'
 import { parseBounded } from './bounded-json.ts'
 import { FieldReader } from './config.ts'
 import { systemCodeOf, toMupibError } from './errors.ts'
@@ -44,7 +44,7 @@ export function unlessMissing<T>(use: () => T): T | undefined {
 }
 
 /** Returns a file's or folder's stats, or undefined if it does not exist. Throws any other error. */
-export const statOf = (path: string): Stats | undefined => unlessMissing(() => statSync(path))
+export const statOf = (path: string): Stats | undefined => unlessMissing(() => statPath(path))
 
 /** Removes a folder if it exists and is empty. */
 export function removeIfEmpty(folder: string): void {
@@ -58,11 +58,9 @@ export function removeIfEmpty(folder: string): void {
 /** Reads a file's bytes. Throws the given code if it is missing, `permission` if it may not be read. */
 export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?: string): Uint8Array {
   try {
-    const stats = statSync(file)
-    if (stats.isDirectory()) throw new MupibError(code, `${file} is a folder`, { hint: hint ?? 'name a file in it' })
-    const { size } = stats
-    if (size > bytesMax) throw new MupibError(code, `${file} has ${size} bytes where at most ${bytesMax} are allowed`)
-    return readFileSync(file)
+    if (statPath(file).isDirectory())
+      throw new MupibError(code, `${file} is a folder`, { hint: hint ?? 'name a file in it' })
+    return readAtMost(file, bytesMax, code)
   } catch (error) {
     if (error instanceof MupibError) throw error
     const failure = toMupibError(error)
@@ -70,6 +68,10 @@ export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?
     throw new MupibError(code, `no file at ${file}`, { cause: error, ...(hint === undefined ? {} : { hint }) })
   }
 }
+
+/** Reads a text file in UTF-8 or UTF-16. Throws as `readBytes` does, and the given code with the line of any other byte. */
+export const readText = (file: string, code: ErrorCode, bytesMax: number, hint?: string): string =>
+  decodeText(readBytes(file, code, bytesMax, hint), file, code)
 
 /** Largest JSON file that is read, such as genesis, config or blocks. */
 const jsonBytesMax = 16 * 1024 * 1024
@@ -80,33 +82,44 @@ const jsonValuesMax = 2 ** 24
 export const readJson = (file: string, code: ErrorCode, hint?: string): unknown =>
   parseJsonFile(readBytes(file, code, jsonBytesMax, hint), file, code)
 
-/** Parses a file's bytes, which may come from anybody. If they are not JSON, throws the given code with the position. */
+/** Parses a file's bytes, which may come from anybody. If they are not JSON, throws the given code with the cause. */
 export function parseJsonFile(bytes: Uint8Array, file: string, code: ErrorCode): unknown {
+  return parseJsonText(asUtf8(bytes, file, code), file, code)
+}
+
+/** Parses JSON that is known to be UTF-8, such as a line from `linesOf`. Throws like `parseJsonFile`. */
+export function parseJsonText(utf8: Uint8Array, file: string, code: ErrorCode): unknown {
   try {
-    return parseBounded(bytes, jsonValuesMax)
+    return parseBounded(utf8, jsonValuesMax)
   } catch (error) {
-    const fault = error instanceof MupibError ? 'cannot be read' : 'is not JSON'
-    throw new MupibError(code, `${file} ${fault}: ${(error as Error).message}`)
+    if (error instanceof MupibError) throw new MupibError(code, `${file} cannot be read: ${error.message}`)
+    throw notJson(error as Error, Buffer.from(utf8).toString(), file, code)
   }
 }
 
-const lineBytesMax = 64 * 1024
+const lineCharsMax = 64 * 1024
 
-/** Yields the lines of a file of any size. Unlike `readline`, it throws the given code before an endless line fills the memory. */
+/**
+ * Yields the lines of a text file of any size, in UTF-8. Unlike `readline`, it throws the given code before an endless line
+ * fills the memory.
+ */
 export async function* linesOf(file: string, code: ErrorCode): AsyncGenerator<Uint8Array> {
   const handle = openSync(file, 'r')
+  const read: ByteSource = (position, length) => {
+    const buffer = Buffer.alloc(length)
+    return buffer.subarray(0, readSync(handle, buffer, 0, length, position))
+  }
   try {
-    for (let position = 0; ; await nextTurn()) {
-      const buffer = Buffer.alloc(lineBytesMax)
-      if (readSync(handle, buffer, 0, lineBytesMax, position) === 0) return
-      let from = 0
-      for (let end = buffer.indexOf('\n'); end >= 0; end = buffer.indexOf('\n', from)) {
-        yield buffer.subarray(from, end)
-        from = end + 1
-      }
-      if (from === 0) throw new MupibError(code, `${file} has a line that is cut off or too long`)
-      position += from
+    let unfinished = ''
+    for (const piece of textPieces(read, file, code)) {
+      const lines = (unfinished + piece).split('\n')
+      if (lines[0]!.length > lineCharsMax)
+        throw new MupibError(code, `${file} has a line of more than ${lineCharsMax} characters`)
+      unfinished = lines.pop()!
+      for (const line of lines) yield Buffer.from(line)
+      await nextTurn()
     }
+    if (unfinished !== '') yield Buffer.from(unfinished)
   } finally {
     closeSync(handle)
   }

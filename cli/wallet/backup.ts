@@ -111,8 +111,9 @@ function encrypt(text: string, passphrase: string): string {
   return toJson({ format: backupFormat, encrypted: { ...parameters, content: content.toString('base64') } })
 }
 
-function decrypt(fields: FieldReader, passphrase: string | undefined): unknown {
-  if (passphrase === undefined)
+/** Opens the `encrypted` part of a backup with the first passphrase that fits. Throws `bad_input`. */
+function decrypt(fields: FieldReader, passphrases: readonly string[]): unknown {
+  if (passphrases.length === 0)
     throw new MupibError('bad_input', 'the backup is encrypted', { hint: 'name a file with --passphrase-file' })
   for (const [name, value] of Object.entries(scrypt)) if (fields.raw(name) !== value) fields.fail(name, String(value))
   const salt = bytesOfHex(fields.hex('salt', saltBytes))
@@ -120,13 +121,17 @@ function decrypt(fields: FieldReader, passphrase: string | undefined): unknown {
   const tag = bytesOfHex(fields.hex('tag', 16))
   const content = Buffer.from(fields.text('content'), 'base64')
   fields.end()
-  const decipher = createDecipheriv('aes-256-gcm', scryptSync(passphrase, salt, keyBytes, scryptOptions), iv)
-  decipher.setAuthTag(tag)
-  try {
-    return JSON.parse(Buffer.concat([decipher.update(content), decipher.final()]).toString('utf8'))
-  } catch (cause) {
-    throw new MupibError('bad_input', 'the backup does not open: another passphrase, or a damaged file', { cause })
+  let cause: unknown
+  for (const passphrase of passphrases) {
+    const decipher = createDecipheriv('aes-256-gcm', scryptSync(passphrase, salt, keyBytes, scryptOptions), iv)
+    decipher.setAuthTag(tag)
+    try {
+      return JSON.parse(Buffer.concat([decipher.update(content), decipher.final()]).toString('utf8'))
+    } catch (error) {
+      cause = error
+    }
   }
+  throw new MupibError('bad_input', 'the backup does not open: another passphrase, or a damaged file', { cause })
 }
 
 function readToken(value: unknown, group: TokenGroup): OwnToken {
@@ -148,16 +153,20 @@ function readRanges(publication: FieldReader): KeptGroup['ranges'] {
   return ranges.every(isRange) ? ranges : publication.fail('ranges', 'pairs of indices')
 }
 
-/** Parses a backup. Throws `bad_input`, `bad_certificate`. */
-export function readBackup(value: unknown, passphrase?: string): Backup {
-  let fields = new FieldReader(value, 'backup', 'bad_input')
+/** Returns the content of a backup, decrypted if it is encrypted. Throws `bad_input`. */
+export function decryptBackup(value: unknown, passphrases: readonly string[]): unknown {
+  const fields = new FieldReader(value, 'backup', 'bad_input')
   if (fields.raw('format') !== backupFormat) fields.fail('format', `"${backupFormat}"`)
-  if (fields.has('encrypted')) {
-    const opened = decrypt(fields.object('encrypted'), passphrase)
-    fields.end()
-    fields = new FieldReader(opened, 'backup', 'bad_input')
-    fields.raw('format')
-  }
+  if (!fields.has('encrypted')) return value
+  const opened = decrypt(fields.object('encrypted'), passphrases)
+  fields.end()
+  return opened
+}
+
+/** Parses a backup. Throws `bad_input`, `bad_certificate`. */
+export function readBackup(value: unknown, passphrases: readonly string[] = []): Backup {
+  const fields = new FieldReader(decryptBackup(value, passphrases), 'backup', 'bad_input')
+  fields.raw('format')
   const network = fields.hex('network', 32)
   const groups: KeptGroup[] = []
   const tokens = fields.array('publications', Number.MAX_SAFE_INTEGER).flatMap(publication => {

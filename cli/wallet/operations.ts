@@ -28,6 +28,7 @@ import {
   uncertifiedKey,
   writeHome,
 } from './home.ts'
+import { passphrasesToTry, readPassphrase } from './passphrase.ts'
 import { WalletStore } from './store.ts'
 import { Wallet, type WalletSettings } from './wallet.ts'
 
@@ -145,27 +146,13 @@ async function membersOf(dir: string, genesisFile: string): Promise<Members> {
   return members
 }
 
-function passphraseOf(file: string | undefined): string | undefined {
-  if (file === undefined) return undefined
-  const text = Buffer.from(readBytes(file, 'bad_input', 4_096))
-    .toString('utf8')
-    .replace(/\r?\n$/, '')
-  if (text === '') throw new MupibError('bad_input', `${file} is empty`)
-  return text
-}
-
 /** Writes a backup that only its owner can read. Throws `bad_input` if the file exists, or the passphrase is not text. */
 export async function backUp(
   wallet: Wallet,
   file: string,
   passphraseFile: string | undefined,
 ): Promise<Record<string, unknown>> {
-  const passphrase = passphraseOf(passphraseFile)
-  // all bytes that are not UTF-8 become this one character, which would leave little of a random key
-  if (passphrase?.includes('\uFFFD'))
-    throw new MupibError('bad_input', `${passphraseFile} is not text in UTF-8`, {
-      hint: 'for a random passphrase: openssl rand -base64 24',
-    })
+  const passphrase = passphraseFile === undefined ? undefined : readPassphrase(passphraseFile)
   if (!writeOnce(file, await backupText(wallet, passphrase), 0o600))
     throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another file' })
   const { tokens, openEntries } = wallet.book
@@ -185,7 +172,7 @@ export async function restoreWallet(
   const genesisFile = join(network, 'genesis.json')
   const genesis = readGenesis(genesisFile)
   const content = parseJsonFile(readBytes(file, 'bad_input', backupBytesMax), file, 'bad_input')
-  const backup = readBackup(content, passphraseOf(passphraseFile))
+  const backup = readBackup(content, passphraseFile === undefined ? [] : passphrasesToTry(passphraseFile))
   if (backup.network !== genesisHash(genesis))
     throw new MupibError('wrong_network', `${file} is a wallet of another network than ${genesisFile}`)
   const { certificate, seed, settings, name, tokens, entries } = backup

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { readBytes, statOf } from '../../cli/shared/files.ts'
+import { readText, statOf } from '../../cli/shared/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Manifest } from './manifest.ts'
 import { nearest } from './nearest.ts'
@@ -32,7 +32,7 @@ export const shippedNames = (): string[] =>
     .toSorted()
 
 function read(file: string, reference: string): Experiment {
-  const text = Buffer.from(readBytes(file, 'bad_input', fileBytesMax)).toString('utf8')
+  const text = readText(file, 'bad_input', fileBytesMax)
   return { manifest: parseManifest(text, file), text, file, reference }
 }
 

@@ -1,5 +1,6 @@
 // Runs simulated schedules one after the other, of consensus alone or of the whole system: what `mupib search` has done on every core.
 import * as fs from 'node:fs'
+import { readJson } from '../../cli/shared/files.ts'
 import type { AdversaryName } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -173,15 +174,8 @@ export async function shrinkTo(file: string, { seed, scenario, violations }: Out
 
 /** Throws `bad_input` for a file that holds no schedule. */
 export function readScenario(file: string): ScenarioFile {
-  let cause: unknown
-  try {
-    const read = JSON.parse(fs.readFileSync(file, 'utf8')) as ScenarioFile
-    if (read.format === format) return read
-  } catch (error) {
-    cause = error
-  }
-  throw new MupibError('bad_input', `there is no schedule in ${file}`, {
-    cause,
-    hint: 'give a file that --shrink has stored',
-  })
+  const hint = 'give a file that --shrink has stored'
+  const read = readJson(file, 'bad_input', hint) as ScenarioFile | null
+  if (read?.format === format) return read
+  throw new MupibError('bad_input', `there is no schedule in ${file}`, { hint })
 }
