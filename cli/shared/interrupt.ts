@@ -33,8 +33,10 @@ const unprinted = (cause: Error): MupibError =>
  */
 export function outliveOutput(): void {
   const isLost = (error: NodeJS.ErrnoException): boolean => error.code === 'EPIPE' || error.code === 'EIO'
+  // After a stat of a pipe without `bigint`, Node's module loader stops following links, and misses what pnpm installs.
+  const isFile = fstatSync(1, { bigint: true }).isFile()
   // Node takes a part that was written to a file for the whole, and a disk that is nearly full would go unnoticed
-  if (fstatSync(1).isFile()) process.stdout._write = writeWhole
+  if (isFile) process.stdout._write = writeWhole
   process.stdout.on('error', error => {
     if (!isLost(error)) throw unprinted(error)
     const events: NodeJS.EventEmitter = process
