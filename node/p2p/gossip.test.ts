@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { RPC } from '@chainsafe/libp2p-gossipsub/message'
 import type { Stream } from '@libp2p/interface'
 import protobuf from 'protobufjs/minimal.js'
@@ -15,6 +16,7 @@ import {
 } from '../testing/p2p.ts'
 import { until } from '../testing/waiting.ts'
 import { withResolvers } from '../with-resolvers.ts'
+import { FrameDecoder } from './frames.ts'
 import { createGossip, type Gossip, type GossipOptions } from './gossip.ts'
 import type { PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
@@ -305,6 +307,38 @@ describe('gossip', () => {
     await until(() => b.received.length > 0)
     expect(b.received.map(({ bytes }) => [numberOf(bytes), bytes.buffer.byteLength < 1_000])).toEqual([[2, true]])
     expect([...mcache.msgs.values()].map(({ message }) => message.from)).toEqual([undefined])
+  })
+
+  it('answers a request for two large messages with a frame that a peer accepts', async () => {
+    withoutTimeShares()
+    const [a] = (await network(1)) as [Node]
+    const { host } = await createTestHost(2, validators(2), { networkTag: 'abcd1234' })
+    const answers: RPC.Message[][] = []
+    const decoder = new FrameDecoder(4 * networkLimits.gossipFrameBytes)
+    const listen = async (stream: Stream): Promise<void> => {
+      for await (const chunk of stream) {
+        decoder.push(chunk.subarray())
+        for (let frame = decoder.nextWithVarint(); frame; frame = decoder.nextWithVarint()) {
+          const reader = protobuf.Reader.create(frame)
+          answers.push(RPC.decode(reader.bytes()).messages)
+        }
+      }
+    }
+    // the stream is reset when the test ends
+    await host.handle('/meshsub/1.2.0', ['validator'], stream => void listen(stream).catch(() => {}))
+    await host.start()
+    await host.dial(a.host.peerId, a.host.multiaddrs())
+    // its subscriptions; this peer subscribes to nothing, so it gets only what it asks for
+    await until(() => answers.length > 0)
+    const records = [1, 2].map(number => numbered(number, networkLimits.gossipMessageBytes))
+    for (const record of records) a.gossip.publish('blocks', record)
+    const messageIDs = records.map(record =>
+      createHash('sha256').update(`${blocksTopic}\0`).update(record).digest().subarray(0, 20),
+    )
+    const raw = await host.connections(a.host.peerId)[0]!.newStream('/meshsub/1.2.0')
+    raw.send(frameOf({ data: numbered(3) }, { iwant: [{ messageIDs }] }))
+    await until(() => answers.flat().length > 0)
+    expect(answers.flat().map(({ data }) => numberOf(data!))).toEqual([1])
   })
 
   it('speaks one version, since a peer may hold streams for each', async () => {

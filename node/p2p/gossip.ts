@@ -6,7 +6,15 @@ import { createHash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, gossipsub, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
 import { type Connection, type Stream, start, stop } from '@libp2p/interface'
 import { MupibError } from '../../proto/errors.ts'
-import { decodeStrictly, forgetDeliveries, limitTime, messageIdBytes, openStreamsApart } from './guarded-gossip.ts'
+import {
+  capAnswers,
+  decodeStrictly,
+  forgetDeliveries,
+  frameMessagesMax,
+  limitTime,
+  messageIdBytes,
+  openStreamsApart,
+} from './guarded-gossip.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { TimeShares } from './time-shares.ts'
@@ -159,7 +167,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
     // The defaults let one frame decode into 600,000 objects. Honest peers send one list of ids for each topic.
     decodeRpcLimits: {
       maxSubscriptions: 16,
-      maxMessages: 1_024,
+      maxMessages: frameMessagesMax,
       maxControlMessages: 8,
       maxIhaveMessageIDs: 5_000,
       maxIwantMessageIDs: 5_000,
@@ -189,6 +197,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
   openStreamsApart(sub, outgoing)
   forgetDeliveries(sub)
   decodeStrictly(sub)
+  capAnswers(sub)
   // only the newest version, because the limit on streams holds for each
   sub.protocols.length = 1
 

@@ -11,6 +11,7 @@ interface Router {
   readonly streamsOutbound: ReadonlyMap<string, unknown>
   readonly score: { readonly deliveryRecords: { clear(): void } }
   decodeRpc(bytes: Uint8Array): RPC
+  handleIWant(peerId: string, wanted: RPC.ControlIWant[]): RPC.Message[]
   createOutboundStream(peer: PeerId, connection: Connection): Promise<void> | undefined
 }
 
@@ -42,6 +43,31 @@ export function openStreamsApart(sub: GossipSub, outgoing: (peerId: string) => r
  */
 export function forgetDeliveries(sub: GossipSub): void {
   sub.addEventListener('gossipsub:heartbeat', () => (sub as unknown as Router).score.deliveryRecords.clear())
+}
+
+/** Most messages that a peer decodes from one frame. */
+export const frameMessagesMax = 1_024
+/** Bytes that the encoding adds to the topic and the data of a message, at most. */
+const messageFramingBytes = 16
+
+/**
+ * Answers a peer's request for messages (IWANT) with as many as fit into one frame. Gossipsub would put all of them
+ * there, and the peer would cut the stream. The peer fetches the other records when they are announced on the links.
+ */
+export function capAnswers(sub: GossipSub): void {
+  const router = sub as unknown as Router
+  const answer = router.handleIWant.bind(router)
+  router.handleIWant = (peerId, wanted) => {
+    const fitting: RPC.Message[] = []
+    let bytes = 0
+    for (const message of answer(peerId, wanted).slice(0, frameMessagesMax)) {
+      bytes += message.topic.length + (message.data?.length ?? 0) + messageFramingBytes
+      // the frame has room for the framing of one message of the largest size
+      if (fitting.length > 0 && bytes > networkLimits.gossipMessageBytes) break
+      fitting.push(message)
+    }
+    return fitting
+  }
 }
 
 /** Length of the id of a message. */
