@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
+import { json } from 'node:stream/consumers'
 import Fastify, { type FastifyInstance } from 'fastify'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAfter } from '../testing/p2p.ts'
@@ -88,6 +89,24 @@ it.each([
   ],
 ])('stops reading at %s', async (_, packet, counts) => {
   expect(await parsedOf(packet)).toEqual(counts)
+})
+
+it('tells a caller that sends its body in chunks to state the length, and reads little of that body', async () => {
+  const server = Fastify()
+  onTestFinished(() => server.close())
+  boundConnections(server.server)
+  const accepted = once(server.server, 'connection')
+  const request = http.request(await listenAt(server, { host: '127.0.0.1', port: 0 }), { method: 'POST', agent: false })
+  request.write(Buffer.alloc(8 * 1024 * 1024))
+  const [response] = await once(request, 'response')
+  request.on('error', () => {})
+  expect(response.statusCode).toBe(411)
+  expect(await json(response)).toMatchObject({
+    error: { code: 'bad_input', hint: expect.stringMatching(/Content-Length/) },
+  })
+  const [socket] = await accepted
+  await until(() => socket.destroyed)
+  expect(socket.bytesRead).toBeLessThan(256 * 1024)
 })
 
 it('stops reading at a pipelined request also if the one before is answered already', async () => {

@@ -1,6 +1,7 @@
 // Shared by all HTTP servers: they listen in the same way, cut off slow senders, and limit the number of connections.
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { MupibError } from '../../proto/errors.ts'
 import { connectionsMax } from '../connections-max.ts'
@@ -109,8 +110,29 @@ const urlCharsMax = 2_048
 /** Bytes that may come before the headers of a request are complete. Node's limit leaves out blank lines and spaces. */
 const headBytesMax = 64 * 1024
 
-/** Makes Node's parser stop with an error; the caller gets status 400, and the connection is closed. */
+/** Makes Node's parser stop with an error; the caller gets status 400 unless it has an answer, and the connection is closed. */
 const stopParsing = -1
+
+/** How long a refused caller has to read its answer, in milliseconds. A close with unread bytes resets the connection. */
+const lingerMs = 2_000
+
+/** Answers a request whose body comes in chunks, reads no more of it, and closes the connection. */
+function askForLength(socket: Socket): void {
+  const error = new MupibError('bad_input', 'a request must state the length of its body', {
+    field: 'content-length',
+    hint: 'send Content-Length instead of Transfer-Encoding; a proxy has to buffer requests',
+  })
+  const body = JSON.stringify({ error: error.toJSON() })
+  const headers = `connection: close\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`
+  socket.pause().end(`HTTP/1.1 411 Length Required\r\n${headers}\r\n\r\n${body}`)
+  setTimeout(() => socket.destroy(), lingerMs).unref()
+}
+
+/** Keeps Fastify from closing a connection that has its answer from `askForLength`. */
+function spareAnswered(server: Server): void {
+  for (const close of server.listeners('clientError') as ((error: Error, socket: Duplex) => void)[])
+    server.off('clientError', close).on('clientError', (error, socket) => socket.writableEnded || close(error, socket))
+}
 
 /**
  * Ends a connection at a request that no client of ours makes, and whose cost no limit of ours would see. Destroying
@@ -138,6 +160,7 @@ function takePlainRequests(socket: Socket & Parsed): void {
     if (request.url!.length > urlCharsMax) return stopParsing
     // Each chunk takes a buffer of its own, even for one byte. Other expectations Node would answer by itself.
     const { 'transfer-encoding': encoding, expect = '100-continue' } = request.headers
+    if (encoding !== undefined && !socket.destroyed) askForLength(socket)
     if (socket.destroyed || encoding !== undefined || expect.toLowerCase() !== '100-continue') return stopParsing
     return onIncoming(request, keepAlive)
   }
@@ -149,6 +172,7 @@ function takePlainRequests(socket: Socket & Parsed): void {
  */
 export function boundConnections(server: Server, most = connectionsMax()): (socket: Socket) => () => void {
   discardSlowly(server)
+  spareAnswered(server)
   // Node's limit in bytes allows 16,000 lines, which would take 800 KB for each connection.
   server.maxHeadersCount = headersMax
   server.on('connection', takePlainRequests)
