@@ -51,8 +51,8 @@ afterAll(() => net.close())
 const manyProcessesMs = 200_000
 
 /** Starts `mupib ROLE serve` and waits until it says where it answers. */
-async function serve(role: 'bank' | 'auditor'): Promise<ChildProcess> {
-  const child = spawn(process.execPath, [program, role, 'serve', '--dir', net.dir], {
+async function serve(role: 'bank' | 'auditor', ...flags: string[]): Promise<ChildProcess> {
+  const child = spawn(process.execPath, [program, role, 'serve', '--dir', net.dir, ...flags], {
     stdio: ['ignore', 'ignore', 'pipe'],
   })
   processes.push(child)
@@ -344,4 +344,12 @@ describe('a bank', () => {
     },
     manyProcessesMs,
   )
+})
+
+it("shows a bank's real state in its metrics, and counts failures from 0", async () => {
+  await serve('bank', '--no-spending')
+  const { http } = readRunFile(path.join(bank, 'run.json'))!
+  const metrics = await (await fetch(`${http}/metrics`)).text()
+  expect(metrics.match(/^mupib_state.*$/gm)).toEqual(['mupib_state{state="no-spending"} 1'])
+  expect(metrics).toContain('mupib_http_responses_total{status="5xx"} 0')
 })

@@ -32,6 +32,7 @@ export async function serveBank(output: Output, { recover = false, spending }: S
     })
     return {
       title: 'the bank',
+      state: () => String(bank.status().state),
       server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),
       peerId: peerIdOf(home.key.publicKey),
       client: bank.client,

@@ -19,6 +19,8 @@ import { addCopyRoute } from './store-copies.ts'
 export interface OpenParty extends Service {
   /** Its name in a sentence: "the bank". */
   readonly title: string
+  /** The state in its status, if it has another one than `running`. */
+  readonly state?: () => string
 }
 
 /** Opens a party and runs it as `runService` does, with its log, metrics and copies of its store. Throws like `runOnce`. */
@@ -33,7 +35,7 @@ export async function serveParty(
     const log = createLog('info', home.name)
     const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind))
     logBugs(party.server, log)
-    addMetrics(party.server, home)
+    addMetrics(party.server, home, party.state)
     addCopyRoute(party.server, home)
     await runService(party, home, http => {
       log.info({ event: 'ready', http }, 'ready')

@@ -1,15 +1,19 @@
 // Metrics of banks, auditors and tills, in addition to those of every program.
 import type { FastifyInstance } from 'fastify'
-import { Gauge, Histogram, Registry } from 'prom-client'
+import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import { measureProgram } from '../../node/monitoring/metrics.ts'
 import type { ServiceHome } from './actor-home.ts'
 import { folderBytes } from './files.ts'
 
-/** Adds `GET /metrics` to a service before it listens. */
-export function addMetrics(server: FastifyInstance, { name, role, certificate, store }: ServiceHome): void {
+/** Adds `GET /metrics` to a service before it listens. `state` returns the state as in its status. */
+export function addMetrics(
+  server: FastifyInstance,
+  { name, role, certificate, store }: ServiceHome,
+  state: () => string = () => 'running',
+): void {
   const registry = new Registry()
   const registers = [registry]
-  measureProgram(registry, { name, role, state: () => 'running', storeBytes: () => folderBytes(store) })
+  measureProgram(registry, { name, role, state, storeBytes: () => folderBytes(store) })
   new Gauge({
     name: 'mupib_certificate_expiry_timestamp_seconds',
     help: 'When the own certificate runs out, in seconds since 1970',
@@ -22,9 +26,18 @@ export function addMetrics(server: FastifyInstance, { name, role, certificate, s
     buckets: [0.002, 0.01, 0.05, 0.2, 1, 10],
     registers,
   })
+  // The histogram has too many labels to start each at 0, so an alert on it would miss a route's first failure.
+  const responses = new Counter({
+    name: 'mupib_http_responses_total',
+    help: 'Answers, by the class of their status',
+    labelNames: ['status'],
+    registers,
+  })
+  for (const status of ['2xx', '4xx', '5xx']) responses.inc({ status }, 0)
   server.addHook('onResponse', async (request, reply) => {
     const { method, routeOptions } = request
     const route = routeOptions.url ?? 'none'
+    responses.inc({ status: `${Math.floor(reply.statusCode / 100)}xx` })
     requests.observe({ method, route, status: reply.statusCode }, reply.elapsedTime / 1_000)
   })
   server.get('/metrics', { config: { access: 'anyone' } }, async (_request, reply) =>

@@ -5,6 +5,7 @@ import { afterAll, expect, it } from 'vitest'
 import type { Commit } from '../replica/executor.ts'
 import { Metrics, measureProgram } from './metrics.ts'
 
+let clockOffsetMs: number | undefined
 const metrics = new Metrics({
   name: 'v1',
   role: 'validator',
@@ -19,7 +20,7 @@ const metrics = new Metrics({
   budgetsSpent: () => new Map([['auditor', 0.25]]),
   gossipSkipped: () => 6,
   viewTimeoutMs: () => 1_000,
-  clockOffsetMs: () => undefined,
+  clockOffsetMs: () => clockOffsetMs,
 })
 afterAll(() => metrics.registry.clear())
 
@@ -31,6 +32,32 @@ it('what counts is a counter called _total, and nothing else is', async () => {
   expect(text).toMatch(/^mupib_gossip_skipped_total 6$/m)
   expect(text).toMatch(/^mupib_client_budget_spent{client="auditor"} 0.25$/m)
 })
+
+it('shows no clock offset while it is unknown', async () => {
+  const shown = async (offsetMs: number | undefined) => {
+    clockOffsetMs = offsetMs
+    return /^mupib_clock_offset_seconds (.*)$/m.exec(await metrics.registry.metrics())?.[1]
+  }
+  expect([await shown(undefined), await shown(1_500), await shown(undefined)]).toEqual([undefined, '1.5', undefined])
+})
+
+it.each([
+  'mupib_views_total{end="timedOut"}',
+  'mupib_records_final_total{kind="publication",answer="decided"}',
+  'mupib_tokens_total{verdict="10"}',
+  'mupib_messages_refused_total{code="bad_signature"}',
+  'mupib_messages_refused_total{code="false_answer"}',
+])('shows %s as 0 before its first event', async series => {
+  expect((await metrics.registry.metrics()).split('\n')).toContain(`${series} 0`)
+})
+
+it.each(['mupib_process_resident_bytes', 'mupib_process_cpu_seconds_total'])(
+  'keeps %s of release 4c72fac',
+  async name => {
+    const line = (await metrics.registry.metrics()).split('\n').find(line => line.startsWith(`${name} `))
+    expect(Number(line?.split(' ')[1])).toBeGreaterThan(0)
+  },
+)
 
 it('measures its process only once, however many programs have run in it', () => {
   const other = new Registry()

@@ -2,6 +2,9 @@
 // outside, so no rule depends on them.
 import * as prometheus from 'prom-client'
 import type { Effect } from '../../consensus/types.ts'
+import { errorCodes } from '../../proto/errors.ts'
+import { recordKinds } from '../../proto/records.ts'
+import { refusals } from '../../proto/verdict.ts'
 import type { LimitedClient } from '../mempool/admission.ts'
 import type { Commit } from '../replica/executor.ts'
 import { version } from '../version.ts'
@@ -57,6 +60,28 @@ export function measureProgram(registry: prometheus.Registry, { name, role, stat
   })
 }
 
+/** Two of the process's metrics under the names that release 4c72fac gave them. */
+function addFormerNames(registry: prometheus.Registry): void {
+  new prometheus.Gauge({
+    name: 'mupib_process_resident_bytes',
+    help: 'The same as process_resident_memory_bytes',
+    registers: [registry],
+    collect() {
+      this.set(process.memoryUsage.rss())
+    },
+  })
+  new prometheus.Counter({
+    name: 'mupib_process_cpu_seconds_total',
+    help: 'The same as process_cpu_seconds_total',
+    registers: [registry],
+    collect() {
+      const { user, system } = process.cpuUsage()
+      this.reset()
+      this.inc((user + system) / 1e6)
+    },
+  })
+}
+
 /** Values read at scrape time rather than counted. */
 export interface Gauges extends Measured {
   height(): number
@@ -71,6 +96,8 @@ export interface Gauges extends Measured {
   budgetsSpent(): ReadonlyMap<string, number>
   gossipSkipped(): number
 }
+
+const viewEnds: readonly string[] = ['notarized', 'nullified', 'timedOut', 'skipped']
 
 /** Counters and histograms of one validator, in their own registry. */
 export class Metrics {
@@ -93,9 +120,20 @@ export class Metrics {
     return new prometheus.Counter({ name, help, labelNames, registers: [this.registry] })
   }
 
+  /** Gives every label its series. Prometheus' `increase()` misses the first event of a series that begins at 1. */
+  #startAtZero(): void {
+    for (const end of viewEnds) this.#views.inc({ end }, 0)
+    for (const kind of Object.keys(recordKinds))
+      for (const answer of ['decided', ...refusals]) this.#records.inc({ kind, answer }, 0)
+    for (const verdict of ['11', '01', '10', '00']) this.#tokens.inc({ verdict }, 0)
+    for (const code of [...errorCodes, 'false_answer', 'bad_request']) this.#refused.inc({ code }, 0)
+  }
+
   constructor(gauges: Gauges) {
+    this.#startAtZero()
     this.#countedHeight = gauges.height()
     measureProgram(this.registry, gauges)
+    addFormerNames(this.registry)
     const gauge = (name: string, help: string, read: () => number | undefined): void => {
       new prometheus.Gauge({
         name,
@@ -103,7 +141,8 @@ export class Metrics {
         registers: [this.registry],
         collect() {
           const value = read()
-          if (value !== undefined) this.set(value)
+          if (value === undefined) this.remove()
+          else this.set(value)
         },
       })
     }
@@ -152,8 +191,7 @@ export class Metrics {
     if (effect.type === 'evidence') this.#evidence.inc()
     if (effect.type !== 'report') return
     const { type } = effect.event
-    if (type === 'notarized' || type === 'nullified' || type === 'timedOut' || type === 'skipped')
-      this.#views.inc({ end: type })
+    if (viewEnds.includes(type)) this.#views.inc({ end: type })
   }
 
   /** Counts what became final, by consensus or by block sync. */
