@@ -1,15 +1,19 @@
 // Networks over several machines: folders that run as they are, over IPv4 and IPv6, and keys that never leave their members.
-import { execFile, spawnSync } from 'node:child_process'
+
+import { execFile, execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { root as checkout } from '../../cli/built.js'
 import { readMember } from '../../cli/key/member-file.ts'
+import { version } from '../../node/version.ts'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { runProgram } from '../shared/run-program.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { foundersOn, generateNetwork } from './generate.ts'
+import { heapFlags } from './heap-flags.ts'
 import { programFile } from './process-table.ts'
 
 let home: string
@@ -40,6 +44,28 @@ describe('generateNetwork', () => {
     const services = { bank: 'http://a.example.org:4081', auditor: 'http://a.example.org:4082' }
     expect(json('net', 'authority', 'services.json')).toEqual(services)
     expect(json('net', 'v3', 'config.json')).toMatchObject({ listen: ['/ip6/::/tcp/4001'] })
+  })
+
+  test('writes units whose steps install a member where the unit runs it, closed to other users', async () => {
+    const { members } = await generateNetwork(foundersOn('a'), path.join(home, 'units'))
+    const { folder } = members[0]!
+    const unit = fs.readFileSync(path.join(folder, 'mupib-v1.service'), 'utf8')
+    const root = path.join(home, 'root')
+    for (const system of ['usr/local/bin', 'var/lib', 'etc/systemd/system', 'opt'])
+      fs.mkdirSync(path.join(root, system), { recursive: true })
+    fs.symlinkSync(checkout, path.join(root, 'opt/mupib'))
+    // the other steps need a registry or root
+    const steps = [...unit.matchAll(/^# +((?:ln|install|cp) .*)$/gm)].map(([, step]) =>
+      step!.replaceAll(' /', ' "$1"/'),
+    )
+    for (const _time of [1, 2]) execFileSync('sh', ['-ec', steps.join('\n'), 'sh', root], { cwd: folder })
+    const installed = path.join(root, /^WorkingDirectory=(.*)$/m.exec(unit)![1]!)
+    expect(fs.readdirSync(installed)).toEqual(fs.readdirSync(folder))
+    for (const closed of [installed, path.join(installed, 'key.json')]) expect(fs.statSync(closed).mode & 0o077).toBe(0)
+    expect(fs.readdirSync(path.join(root, 'etc/systemd/system'))).toEqual(['mupib-v1.service'])
+    expect(String(execFileSync(path.join(root, 'usr/local/bin/mupib'), ['--version']))).toBe(`${version}\n`)
+    expect(unit.split('\n')).toEqual(expect.arrayContaining(['StateDirectoryMode=0700', 'UMask=0077']))
+    expect(unit).toContain(`node ${heapFlags.join(' ')} /usr/local/bin/mupib node start`)
   })
 
   test('takes keys that their members keep, and no changed file', async () => {

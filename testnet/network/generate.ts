@@ -10,6 +10,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { defaultLimits, type GenesisLimits, genesisToJson } from '../../proto/genesis.ts'
 import { actorConfig, createAuthority, genesisOf, localTiming, type Party, writeParty } from './create.ts'
 import { checkNames, validatorNames, writeJson } from './folders.ts'
+import { heapFlags } from './heap-flags.ts'
 
 /** A member of the new network; without a public key, its key is made here. */
 export type Founder = Omit<Member, 'publicKey'> & { readonly publicKey?: Uint8Array }
@@ -81,11 +82,23 @@ function listeningOf({ role, host: { name, port } }: Founder) {
   return { http: { host: family === 4 ? '0.0.0.0' : '::', port } }
 }
 
+/** Shell commands for root. Each can be repeated. */
+const installSteps = (name: string): string => `# Install as root, with Node in /usr/local/bin or /usr/bin.
+# 1. Once on each host, in a checkout of mupib at /opt/mupib:
+#      npm ci
+#      ln -sf /opt/mupib/cli/mupib.js /usr/local/bin/mupib
+#      id mupib || useradd --system --user-group mupib
+# 2. In the folder of this file, once key.json is in it:
+#      install -d -m 0755 /var/lib/mupib
+#      install -d -m 0700 ${installedAt(name)}
+#      cp -R . ${installedAt(name)}
+#      chown -R mupib:mupib ${installedAt(name)}
+#      install -m 0644 mupib-${name}.service /etc/systemd/system/
+#      systemctl enable --now mupib-${name}`
+
 function systemdUnit({ name, role }: Founder): string {
   const command = role === 'validator' ? 'node start --config config.json' : `${role} serve --dir .`
-  return `# useradd --system mupib
-# cp -r ${name} ${installedAt(name)} && cp ${name}/mupib-${name}.service /etc/systemd/system/
-# systemctl enable --now mupib-${name}
+  return `${installSteps(name)}
 [Unit]
 Description=mupib ${role} ${name}
 Wants=network-online.target
@@ -93,11 +106,14 @@ After=network-online.target
 
 [Service]
 User=mupib
-# writable, and given to the user
+# writable, and closed to all other users
 StateDirectory=mupib/${name}
+StateDirectoryMode=0700
+UMask=0077
 WorkingDirectory=${installedAt(name)}
 Environment=PATH=/usr/local/bin:/usr/bin:/bin
-ExecStart=/usr/bin/env mupib ${command}
+# Node takes these heap flags only on its command line
+ExecStart=/usr/bin/env node ${heapFlags.join(' ')} /usr/local/bin/mupib ${command}
 # 2: wrong configuration, which a restart does not mend
 Restart=on-failure
 RestartSec=2
