@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { toHex } from '../../proto/bytes.ts'
 import { proofToJson, type VerdictProof } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
+import { csv } from '../shared/csv.ts'
 import type { Json, Plain } from '../shared/output.ts'
 import { groupToJson } from '../shared/payment.ts'
 import type { Bank, HandedOut } from './bank.ts'
@@ -69,24 +70,20 @@ export async function wholeStatement(
 /** Returns where a folder has a bank's last statement (last-statement.ts). */
 export const lastStatementFile = (folder: string, bank: string): string => join(folder, `last-statement-${bank}.jsonl`)
 
-const csvFields = ['entry', 'time', 'kind', 'reference', 'amount', 'balance'] as const
+const csvColumns = ['entry', 'time', 'kind', 'reference', 'amount', 'balance']
 
-const csvLines = (lines: readonly (readonly string[])[]): string =>
-  lines.map(cells => `${cells.map(csvCell).join(',')}\r\n`).join('')
-
-const csvRows = ({ rows }: StatementOfJson): string[][] => rows.map(row => csvFields.map(field => String(row[field])))
+const csvRows = ({ account: { role, name }, rows }: StatementOfJson) =>
+  rows.map(({ entry, time, kind, reference, amount, balance }) => {
+    return { role, name, entry, time, kind, reference, amount: BigInt(amount), balance: BigInt(balance) }
+  })
 
 /** Formats a statement as CSV (RFC 4180), with a header. */
-export const statementToCsv = (statement: StatementOfJson): string => csvLines([csvFields, ...csvRows(statement)])
+export const statementToCsv = (statement: StatementOfJson): string =>
+  csv(csvRows(statement), { columns: csvColumns, lineEnd: '\r\n' })
 
 /** Formats the statements of several accounts as one CSV, with the account in the first column. */
 export const statementsToCsv = (statements: readonly StatementOfJson[]): string =>
-  csvLines([
-    ['role', 'name', ...csvFields],
-    ...statements.flatMap(of => csvRows(of).map(cells => [of.account.role, of.account.name, ...cells])),
-  ])
-
-const csvCell = (cell: string): string => (/[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
+  csv(statements.flatMap(csvRows), { columns: ['role', 'name', ...csvColumns], lineEnd: '\r\n' })
 
 export const proofJson = (proof: VerdictProof): unknown => JSON.parse(proofToJson(proof))
 
