@@ -29,8 +29,8 @@ export interface Database {
   /** Returns whether there is a value, without reading one that lies in the value log. Throws like `get`. */
   has(key: Uint8Array): boolean
   /**
-   * Yields the rows of a range in key order, as they were at the first step. Throws CorruptionError at the first
-   * damaged row.
+   * Yields the rows of a range in key order, as they were at the first step. Writes go on meanwhile, and the scan may
+   * keep the earlier values of the rows that they change in memory. Throws CorruptionError at the first damaged row.
    */
   iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]>
   /**
@@ -40,7 +40,7 @@ export interface Database {
    * not stored.
    */
   write(ops: readonly WriteOp[], options: { readonly sync: boolean }): Promise<void>
-  /** Reclaims the space of overwritten and deleted rows. */
+  /** Reclaims the space of overwritten and deleted rows. Writes wait meanwhile. */
   compact(range?: KeyRange): Promise<void>
   /** Returns the approximate size on disk in bytes; the newest writes may not be counted yet. */
   approximateSize(): Promise<number>
@@ -104,8 +104,8 @@ export async function verifyValues(database: Database): Promise<number> {
 const rowsAtOnce = 256
 
 /**
- * Yields rows like `iterate`, for a reader that waits for others in between: an open iterator would keep
- * the store from freeing memory and files. Rows that change meanwhile may show either way.
+ * Yields rows like `iterate`, for a reader that waits for others in between: one long scan would keep
+ * every changed row in memory. Rows that change meanwhile may show either way.
  */
 export async function* readInPages(
   database: Database,

@@ -114,3 +114,21 @@ export function statePageKey(depth: number, keyHash: string): Uint8Array {
   if (depth & 1) key[1 + bytes]! &= 0xf0
   return key
 }
+
+/** Returns the index of the first entry not below `key`. Latin-1 text sorts like its bytes. */
+export function lowerBound(sorted: readonly string[], key: string): number {
+  let low = 0
+  let high = sorted.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (sorted[middle]! < key) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+/** Returns the bytes that `toLatin1` was given. */
+export function fromLatin1(text: string): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.from(text, 'latin1')
+  return new Uint8Array(buffer, byteOffset, length)
+}

@@ -82,6 +82,19 @@ describe('a write that LevelDB has done, and whose promise is still open', () =>
     }))
 })
 
+test('every batch is synced, since LevelDB would not sync a full log that it closes', () =>
+  withTempFolder(async folder => {
+    const database = await open(folder)
+    const level = new Level(join(folder, 'other'))
+    await level.open()
+    const writes = vi.spyOn(Object.getPrototypeOf(level.batch()), '_write')
+    await writeBlock(database, 1, false)
+    const options = writes.mock.calls.map(([options]) => options)
+    writes.mockRestore()
+    await Promise.all([database.close(), level.close()])
+    expect(options).toMatchObject([{ sync: true }])
+  }))
+
 describe('opening', () => {
   test('a store that another process has just created is not called damaged', () =>
     withTempFolder(async folder => {

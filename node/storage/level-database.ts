@@ -26,7 +26,8 @@ import { makeFolder } from './folders.ts'
 import { type KeyRange, metaKey, prefixes } from './keys.ts'
 import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-files.ts'
 import { storeLimits } from './limits.ts'
-import { SharedSnapshot } from './shared-snapshot.ts'
+import { Scan } from './scan.ts'
+import { Snapshots } from './snapshots.ts'
 import { pointerBytes, ValueLog } from './value-log.ts'
 
 /**
@@ -76,7 +77,6 @@ type Bytes = Level<Uint8Array, Uint8Array> & {
 
 interface PendingWrite {
   readonly ops: readonly WriteOp[]
-  readonly sync: boolean
   readonly resolve: () => void
   readonly reject: (error: MupibError) => void
 }
@@ -163,7 +163,7 @@ async function copyRows(source: Database, copy: Database): Promise<void> {
     bytes += key.length + value.length
     // small batches, because a service that copies its store has other things to do
     if (bytes < storeLimits.readAheadBytes) continue
-    await copy.write(ops, { sync: false })
+    await copy.write(ops, { sync: true })
     ops = []
     bytes = 0
   }
@@ -253,6 +253,8 @@ class LevelStore implements LevelDatabase {
   readonly location: string
   readonly opened: FilesReport | undefined
   readonly #level: Bytes
+  readonly #snapshots: Snapshots
+  readonly #scans = new Set<Scan>()
   readonly #values: ValueLog
   readonly #onClose: () => void
   #batchNumber = 0
@@ -260,13 +262,12 @@ class LevelStore implements LevelDatabase {
   #isLabelled = false
   #waiting: PendingWrite[] = []
   #writing: Promise<void> | undefined
-  /** What readers see while LevelDB has a batch. */
-  #before: SharedSnapshot | undefined
   #failure: MupibError | undefined
   #closed: Promise<void> | undefined
 
   constructor(level: Bytes, values: ValueLog, location: string, opened: FilesReport | undefined, onClose: () => void) {
     this.#level = level
+    this.#snapshots = new Snapshots(level)
     this.#values = values
     this.location = location
     this.opened = opened
@@ -284,7 +285,7 @@ class LevelStore implements LevelDatabase {
       for await (const [key] of this.iterate({ ...wholeRange, limit: 1 })) {
         throw new CorruptionError(`store is damaged: it has no format, but holds key ${toHex(key)}`)
       }
-      return this.write([{ type: 'put', key: genesisKey, value: genesisHash }], { sync: true })
+      return this.write([{ type: 'put', key: genesisKey, value: genesisHash }])
     }
     if (format[0] === 0) throw new CorruptionError('store is damaged: its format is 0')
     // One byte in this and every later format, so that each version can read it in any other's store.
@@ -321,9 +322,7 @@ class LevelStore implements LevelDatabase {
   #read(key: Uint8Array, open: (stored: Uint8Array) => Uint8Array): Uint8Array | undefined {
     this.#assertOpen()
     try {
-      const stored = this.#before
-        ? this.#level.getSync<Uint8Array, Uint8Array>(key, this.#before.options)
-        : this.#level.getSync(key)
+      const stored = this.#snapshots.get(key)
       return stored && open(stored)
     } catch (error) {
       throw toStoreError(error, this.location, 'store_corrupt')
@@ -335,40 +334,47 @@ class LevelStore implements LevelDatabase {
     return pointer ? this.#values.read(pointer) : fromStored(key, stored)
   }
 
-  async *iterate({ gte, lt, reverse = false, limit = -1 }: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
+  async *iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
-    const options = { gte, lt, reverse, limit, highWaterMarkBytes: storeLimits.readAheadBytes }
-    const iterator = this.#level.iterator({ ...options, snapshot: this.#before?.options.snapshot })
-    const held = this.#before?.hold()
+    const scan = new Scan(this.#snapshots, options)
+    this.#scans.add(scan)
     try {
-      for (;;) {
-        const rows = await iterator.nextv(1000)
-        if (rows.length === 0) return
-        for (const [key, stored] of rows) {
+      while (!scan.isDone) {
+        for (const [key, stored] of await scan.nextRows())
           yield [new Uint8Array(key.buffer, key.byteOffset, key.length), this.#valueOf(key, stored)]
-        }
+        this.#assertOpen()
       }
     } catch (error) {
       // closing the store ends its iterators with an error, which is no sign of damage
       this.#assertOpen()
       throw toStoreError(error, this.location, 'store_corrupt')
     } finally {
-      await iterator.close().finally(() => held?.release())
+      this.#scans.delete(scan)
     }
   }
 
-  write(ops: readonly WriteOp[], { sync }: { readonly sync: boolean }): Promise<void> {
+  /**
+   * Syncs every batch, whatever the caller asks for. LevelDB closes a full log without syncing it, so a power loss
+   * could otherwise take an unsynced batch and leave a later one.
+   */
+  write(ops: readonly WriteOp[]): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#assertOpen()
       if (this.#failure !== undefined) throw this.#failure
-      this.#waiting.push({ ops, sync, resolve, reject })
+      this.#waiting.push({ ops, resolve, reject })
       this.#writing ??= this.#writeWaiting()
     })
   }
 
+  /** Runs between two batches, because it moves the newest rows into files, which no open snapshot may be older than. */
   async compact(range: KeyRange = wholeRange): Promise<void> {
+    while (this.#writing !== undefined) await this.#writing
     this.#assertOpen()
-    await this.#level.compactRange(range.gte, range.lt)
+    const compacted = Promise.resolve(this.#snapshots.outdated).then(() =>
+      this.#level.compactRange(range.gte, range.lt),
+    )
+    this.#writing = Promise.allSettled([compacted]).then(() => this.#writeWaiting())
+    return compacted
   }
 
   async approximateSize(): Promise<number> {
@@ -391,14 +397,16 @@ class LevelStore implements LevelDatabase {
 
   async #writeWaiting(): Promise<void> {
     while (this.#waiting.length > 0) {
+      if (this.#snapshots.outdated !== undefined) await this.#snapshots.outdated
       const joined = this.#takeWaiting()
+      const keys: Uint8Array[] = []
       if (this.#failure === undefined) {
-        await this.#writeBatch(joined).catch(error => {
+        await this.#writeBatch(joined, keys).catch(error => {
           this.#failure = toStoreError(error, this.location, 'store_write_failed')
         })
       }
-      this.#before?.release()
-      this.#before = undefined
+      for (const scan of this.#scans) scan.keep(keys)
+      this.#snapshots.endBatch()
       for (const write of joined) {
         if (this.#failure === undefined) write.resolve()
         else write.reject(this.#failure)
@@ -426,13 +434,15 @@ class LevelStore implements LevelDatabase {
     return new Map(lasting.map((op, i) => [op, pointers[i]!]))
   }
 
-  async #writeBatch(joined: readonly PendingWrite[]): Promise<void> {
+  /** Adds every key that the batch changes to `keys`. */
+  async #writeBatch(joined: readonly PendingWrite[], keys: Uint8Array[]): Promise<void> {
     const number = this.#batchNumber + 1
     const lasting = worthLogging(joined)
     const pointers = lasting && (await this.#logValues(lasting))
     // A chained batch takes a fifth of the time of an array of operations (measured: 3 against 15 µs each).
     const batch = this.#level.batch()
     const add = (op: WriteOp): void => {
+      keys.push(op.key)
       const pointer = pointers?.get(op)
       if (pointer) batch.put(op.key, toStored(pointerKey(op.key), pointer, spare))
       else if (op.type === 'put') batch.put(op.key, toStored(op.key, op.value, spare))
@@ -443,8 +453,8 @@ class LevelStore implements LevelDatabase {
     if (pointers) add({ type: 'put', key: valueLogKey, value: new Writer(8).u64(this.#values.length).finish() })
     // Last, so that every record of the log ends in a batch number and a checksum.
     add(batchMarker(number))
-    this.#before = new SharedSnapshot(this.#level.snapshot())
-    await batch.write({ sync: joined.some(write => write.sync) })
+    this.#snapshots.beginBatch()
+    await batch.write({ sync: true })
     this.#batchNumber = number
     this.#isLabelled = true
   }

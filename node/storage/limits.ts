@@ -23,8 +23,9 @@ export const storeLimits = {
   loggedBatchBytes: 48 * KiB,
   /** Size of one table file. */
   tableFileBytes: 16 * MiB,
-  /** Bytes read ahead by an iterator. */
+  /** A page of a scan ends at this many bytes or rows. */
   readAheadBytes: 256 * KiB,
+  readAheadRows: 1000,
   /** Bytes of waiting writes that are joined into one batch. */
   joinedBatchBytes: 8 * MiB,
   /** Bytes of verified pages of the state tree in memory. Ten million published tokens have about 12 MiB of them. */

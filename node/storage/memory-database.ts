@@ -3,7 +3,7 @@
 import { toLatin1 } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Database, fromStored, type IterateOptions, toStored, type WriteOp, wholeRange } from './database.ts'
-import type { KeyRange } from './keys.ts'
+import { fromLatin1, type KeyRange, lowerBound } from './keys.ts'
 
 /** A database with the failures of a disk. */
 export interface MemoryDatabase extends Database {
@@ -25,14 +25,9 @@ type Stored = string | Uint8Array
 type Rows = Map<string, Stored>
 type Change = [key: string, stored: Stored | undefined]
 
-function toBytes(text: string): Uint8Array {
-  const { buffer, byteOffset, length } = Buffer.from(text, 'latin1')
-  return new Uint8Array(buffer, byteOffset, length)
-}
-
 /** Returns a copy, because a reader that changes its result must not change the disk. */
 const read = (key: Uint8Array, stored: Stored): Uint8Array =>
-  typeof stored === 'string' ? toBytes(stored) : fromStored(key, new Uint8Array(stored))
+  typeof stored === 'string' ? fromLatin1(stored) : fromStored(key, new Uint8Array(stored))
 
 /** Creates an empty database in memory. */
 export function createMemoryDatabase(): MemoryDatabase {
@@ -69,7 +64,7 @@ class MemoryStore implements MemoryDatabase {
     if (options.reverse) keys.reverse()
     const found = keys.slice(0, options.limit).map(text => [text, this.#rows.get(text)!] as const)
     for (const [text, stored] of found) {
-      const key = toBytes(text)
+      const key = fromLatin1(text)
       yield [key, read(key, stored)]
       this.#assertOpen()
     }
@@ -115,14 +110,14 @@ class MemoryStore implements MemoryDatabase {
   }
 
   keys(): Uint8Array[] {
-    return this.#keysOf(wholeRange).map(toBytes)
+    return this.#keysOf(wholeRange).map(fromLatin1)
   }
 
   damage(key: Uint8Array, change: (stored: Uint8Array) => Uint8Array | undefined): void {
     const text = toLatin1(key)
     const stored = this.#rows.get(text)
     if (stored === undefined) throw new RangeError('nothing is stored under that key')
-    this.#set(text, change(new Uint8Array(typeof stored === 'string' ? toStored(key, toBytes(stored)) : stored)))
+    this.#set(text, change(new Uint8Array(typeof stored === 'string' ? toStored(key, fromLatin1(stored)) : stored)))
   }
 
   #assertOpen(): void {
@@ -147,16 +142,4 @@ class MemoryStore implements MemoryDatabase {
     this.#sorted ??= [...this.#rows.keys()].sort()
     return this.#sorted.slice(lowerBound(this.#sorted, toLatin1(gte)), lowerBound(this.#sorted, toLatin1(lt)))
   }
-}
-
-/** Returns the index of the first entry not below `key`. Latin-1 text sorts like its bytes. */
-function lowerBound(sorted: readonly string[], key: string): number {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (sorted[middle]! < key) low = middle + 1
-    else high = middle
-  }
-  return low
 }

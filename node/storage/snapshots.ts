@@ -1,0 +1,98 @@
+// Every read of LevelDB goes through here, because two rules govern its snapshots.
+//
+// Readers see a batch only when it has ended. LevelDB applies it on another thread, so rows would otherwise change
+// between two reads of one synchronous function, and before their writer has updated its memory.
+//
+// No snapshot overlaps more than one batch, and every iterator holds a snapshot. If LevelDB 1.20 compacts rows that are
+// newer than an open snapshot, it can split the versions of a key between two files, and later return the older one for
+// good (google/leveldb#320). A batch reaches the files only once the next batch or a manual compaction has begun, so
+// those wait for `outdated`.
+import type { Level } from 'level'
+import type { IterateOptions } from './database.ts'
+import { storeLimits } from './limits.ts'
+
+type Bytes = Level<Uint8Array, Uint8Array>
+
+/** A key, and its value as LevelDB has it. */
+export type StoredRow = [key: Uint8Array, stored: Uint8Array]
+
+/** The first rows of a range. */
+export interface Page {
+  readonly rows: readonly StoredRow[]
+  /** Whether the range is known to have no further rows. */
+  readonly isLast: boolean
+}
+
+/** Level copies the options of every read unless they name the encodings. */
+interface ReadOptions {
+  readonly snapshot: ReturnType<Bytes['snapshot']>
+  readonly keyEncoding: 'view'
+  readonly valueEncoding: 'view'
+}
+
+export class Snapshots {
+  readonly #level: Bytes
+  /** Set while LevelDB applies a batch. */
+  #beforeBatch: ReadOptions | undefined
+  readonly #pagesBeingRead = new Set<Promise<Page>>()
+  #outdated: Promise<void> | undefined
+
+  constructor(level: Bytes) {
+    this.#level = level
+  }
+
+  /** Resolves once all snapshots from before the last batch are closed; undefined if they are. Never rejects. */
+  get outdated(): Promise<void> | undefined {
+    return this.#outdated
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    return this.#beforeBatch
+      ? this.#level.getSync<Uint8Array, Uint8Array>(key, this.#beforeBatch)
+      : this.#level.getSync(key)
+  }
+
+  /** Reads one page as it is now. Its iterator is closed before the caller gets the rows, so no caller can keep it open. */
+  readPage(options: Required<IterateOptions>): Promise<Page> {
+    const reading = this.#read(options).finally(() => this.#pagesBeingRead.delete(reading))
+    this.#pagesBeingRead.add(reading)
+    return reading
+  }
+
+  async #read(options: Required<IterateOptions>): Promise<Page> {
+    const { readAheadBytes } = storeLimits
+    const snapshot = this.#beforeBatch?.snapshot
+    const iterator = this.#level.iterator({ ...options, highWaterMarkBytes: readAheadBytes, snapshot })
+    try {
+      const rows: StoredRow[] = []
+      for (let bytes = 0; rows.length < options.limit && bytes < readAheadBytes; ) {
+        const more = await iterator.nextv(options.limit - rows.length)
+        if (more.length === 0) return { rows, isLast: true }
+        for (const [key, stored] of more) bytes += key.length + stored.length
+        rows.push(...more)
+      }
+      return { rows, isLast: false }
+    } finally {
+      await iterator.close()
+    }
+  }
+
+  /** Holds all reads at the present rows. The caller has waited for `outdated`. */
+  beginBatch(): void {
+    this.#beforeBatch = { snapshot: this.#level.snapshot(), keyEncoding: 'view', valueEncoding: 'view' }
+  }
+
+  /** Lets reads see the batch, if one was begun. */
+  endBatch(): void {
+    const snapshot = this.#beforeBatch?.snapshot
+    if (!snapshot) return
+    this.#beforeBatch = undefined
+    const close = (): void => {
+      // Level releases a snapshot at once if nothing reads from it.
+      void snapshot.close()
+      this.#outdated = undefined
+    }
+    if (this.#pagesBeingRead.size === 0) close()
+    else this.#outdated = Promise.allSettled(this.#pagesBeingRead).then(close)
+  }
+}
