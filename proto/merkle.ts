@@ -1,7 +1,8 @@
 // Merkle trees with the shape and domain separation of RFC 9162, section 2.1.
-import { bytesOfHex, putLatin1, toHex } from './bytes.ts'
+import { bytesOfHex, concatBriefly, copyWords, toHex, wordsOf } from './bytes.ts'
 import { assert, MupibError } from './errors.ts'
-import { type Digest, sha256, sha256Latin1, sha256Latin1Of, sha256Of, zeroDigest } from './hash.ts'
+import { type Digest, sha256, sha256Of, zeroDigest } from './hash.ts'
+import { sha256Each } from './hash-lanes.ts'
 import { limits } from './limits.ts'
 
 const leafPrefix = Uint8Array.of(0)
@@ -11,10 +12,11 @@ export function leafHash(...content: readonly Uint8Array[]): Uint8Array {
   return sha256Of(leafPrefix, ...content)
 }
 
-/** Does the same for `merkleRootOfLatin1`. */
-export const leafHashLatin1 = (...content: readonly Uint8Array[]): string => sha256Latin1Of(leafPrefix, ...content)
+/** Returns the bytes that `leafHash` hashes. The next call may overwrite them. */
+export const leafBytes = (...content: readonly Uint8Array[]): Uint8Array => concatBriefly(leafPrefix, ...content)
 
 const nodeBuffer = new Uint8Array(65)
+const nodeWords = wordsOf(nodeBuffer)
 nodeBuffer[0] = 1
 
 export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
@@ -23,19 +25,13 @@ export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
   return sha256(nodeBuffer)
 }
 
-function nodeHashOfLatin1(left: string, right: string): string {
-  putLatin1(left, nodeBuffer, 1)
-  putLatin1(right, nodeBuffer, 33)
-  return sha256Latin1(nodeBuffer)
-}
-
 const emptyRoot = bytesOfHex(zeroDigest)
 
 // Pairs level by level and passes an odd last node up unchanged; this gives the same tree as RFC 9162's recursive
 // split.
-function levelAbove<Hash>(level: readonly Hash[], join: (left: Hash, right: Hash) => Hash): Hash[] {
-  const above: Hash[] = []
-  for (let i = 0; i + 1 < level.length; i += 2) above.push(join(level[i]!, level[i + 1]!))
+function levelAbove(level: readonly Uint8Array[]): Uint8Array[] {
+  const above: Uint8Array[] = []
+  for (let i = 0; i + 1 < level.length; i += 2) above.push(nodeHash(level[i]!, level[i + 1]!))
   if (level.length % 2 === 1) above.push(level[level.length - 1]!)
   return above
 }
@@ -44,23 +40,36 @@ function levelAbove<Hash>(level: readonly Hash[], join: (left: Hash, right: Hash
 export function merkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
   if (leaves.length === 0) return emptyRoot
   let level = leaves
-  while (level.length > 1) level = levelAbove(level, nodeHash)
+  while (level.length > 1) level = levelAbove(level)
   return level[0]!
 }
 
-/** Does the same for hashes as `sha256Latin1` returns them, without an array for each node. */
-export function merkleRootOfLatin1(leaves: readonly string[]): Digest {
-  let level = leaves
-  while (level.length > 1) level = levelAbove(level, nodeHashOfLatin1)
-  const root = new Uint8Array(32)
-  putLatin1(level[0] ?? '', root, 0)
-  return toHex(root)
+/**
+ * Returns the same root for leaves that are not hashed yet, hashing each level as one batch.
+ * @param leafAt returns a leaf as `leafBytes` does
+ */
+export function merkleRootOfLeaves(count: number, leafAt: (index: number) => Uint8Array): Digest {
+  if (count === 0) return zeroDigest
+  // Each level overwrites the one below it.
+  const level = new Uint8Array(count * 32)
+  const words = wordsOf(level)
+  const nodeAt = (index: number): Uint8Array => {
+    copyWords(words, index * 64, 64, nodeWords, 1)
+    return nodeBuffer
+  }
+  sha256Each(count, leafAt, level)
+  for (let width = count; width > 1; width = Math.ceil(width / 2)) {
+    const pairs = Math.floor(width / 2)
+    sha256Each(pairs, nodeAt, level)
+    if (width % 2 === 1) copyWords(words, pairs * 64, 32, words, pairs * 32)
+  }
+  return toHex(level.subarray(0, 32))
 }
 
 /** Returns all levels of the tree, the leaf hashes first and the root last. */
 export function merkleLevels(leaves: readonly Uint8Array[]): readonly (readonly Uint8Array[])[] {
   const levels = [leaves]
-  for (let level = leaves; level.length > 1; levels.push(level)) level = levelAbove(level, nodeHash)
+  for (let level = leaves; level.length > 1; levels.push(level)) level = levelAbove(level)
   return levels
 }
 

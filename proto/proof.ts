@@ -10,7 +10,7 @@ import { type Digest, domainPrefix } from './hash.ts'
 import { type JsonField, parseStrictJson } from './json.ts'
 import { type SignatureCheck, verify } from './keys.ts'
 import { limits } from './limits.ts'
-import { leafHashLatin1, merklePath, merkleRoot, merkleRootOfLatin1, rootFromPath } from './merkle.ts'
+import { leafBytes, merklePath, merkleRoot, merkleRootOfLeaves, rootFromPath } from './merkle.ts'
 import {
   decodeRecordVerdict,
   decodeTransactionVerdict,
@@ -157,7 +157,7 @@ export function verifyBlock(
 function provedTransactions(leaves: readonly Uint8Array[], record: RecordVerdict): TransactionVerdict[] {
   if (leaves.length !== record.transactions)
     fail(`${leaves.length} transactions where the record has ${record.transactions}`)
-  const root = merkleRootOfLatin1(leaves.map(leaf => leafHashLatin1(domainPrefix('transactionLeaf'), leaf)))
+  const root = merkleRootOfLeaves(leaves.length, index => leafBytes(domainPrefix('transactionLeaf'), leaves[index]!))
   if (root !== record.transactionsRoot) fail('the transactions are not those of the record')
   return leaves.map(provedTransaction)
 }

@@ -1,7 +1,7 @@
 // Tokens (eq. 1 of the first paper) and payments with them (eq. 2), as the ledger sees them. Tokens issued together
 // share a group; each token adds its index and the bank's signature.
 import { bytesEqual, bytesOfHex, type Reader, Writer } from './bytes.ts'
-import { type Digest, digestOf, domainPrefix, hashParts, sha256, sha256Hex, sha256Latin1 } from './hash.ts'
+import { type Digest, digestOf, domainPrefix, hashParts, sha256, sha256Hex } from './hash.ts'
 import { type SigningKey, sign, signatureBytes, verify } from './keys.ts'
 import { limits } from './limits.ts'
 import type { PackedPayments } from './packed-payments.ts'
@@ -115,10 +115,10 @@ export class TokenHasher {
     return bytesEqual(this.hash(index, signature), hashes.subarray(index * 32, index * 32 + 32))
   }
 
-  /** Returns the hash of a token in a record's bytes as `sha256Latin1` does. */
-  packed(payments: PackedPayments, token: number): string {
+  /** Returns the bytes that are hashed for a token in a record. The next call overwrites them. */
+  bytesToHash(payments: PackedPayments, token: number): Uint8Array {
     payments.copyToken(token, this.#view, this.#at + 32)
-    return sha256Latin1(this.#buffer)
+    return this.#buffer
   }
 
   hex(index: number, signature: Uint8Array): Digest {

@@ -1,6 +1,7 @@
 // The tokens of one record in columns: their hashes and whether they were published, then their verdicts.
 import { bytesOfHex, copyWords, putLatin1, toHex, wordsOf } from '../../proto/bytes.ts'
-import { type Digest, domainPrefix, sha256Latin1 } from '../../proto/hash.ts'
+import { type Digest, domainPrefix } from '../../proto/hash.ts'
+import { sha256Each } from '../../proto/hash-lanes.ts'
 import { limits } from '../../proto/limits.ts'
 import type { PackedPayments } from '../../proto/packed-payments.ts'
 import { packedPayments, type Return, type SignedRecord, type TokenBlock } from '../../proto/records.ts'
@@ -183,39 +184,50 @@ export function hashPayments({ network, groups: presented, payments, member }: P
   const signedBytes = payments.count * decidedPaymentBytes
   const both = new ArrayBuffer(signedBytes + payments.tokens * 32)
   const signed = new Uint8Array(both, 0, signedBytes)
-  const signedWords = wordsOf(signed)
-  const tokens = new DataView(both, signedBytes)
-  for (let transaction = 0, start = 0; transaction < payments.count; transaction++) {
-    const at = transaction * decidedPaymentBytes
-    putLatin1(sha256Latin1(fillPayload(payments, transaction, groups, member)), signed, at)
-    payments.copySignature(transaction, signedWords, at + 32)
-    const length = payments.sizeOf(transaction) * 32
-    copyWords(payloadWords, payloadHeadBytes, length, tokens, start)
-    start += length
-  }
-  return { groups, tokens, signed }
+  const tokens = new Uint8Array(both, signedBytes)
+  const hashes = { groups, tokens: wordsOf(tokens), signed }
+  hashTokens(payments, groups, tokens)
+  hashPayloads(payments, member, hashes)
+  return hashes
 }
 
-/** Hashes a payment's tokens into `payload`, adds the rest, and returns the part in use. */
-function fillPayload(
-  payments: PackedPayments,
-  transaction: number,
-  groups: readonly Uint8Array[],
-  member: string,
-): Uint8Array {
-  const count = payments.sizeOf(transaction)
-  payments.copyHead(transaction, payloadWords, payloadPrefix.length)
-  payloadWords.setUint32(payloadHeadBytes - 4, count)
-  const end = payloadHeadBytes + count * 32
-  let before = -1
-  for (let at = payloadHeadBytes, token = payments.first(transaction); at < end; at += 32) {
-    const group = payments.group(token)
-    if (group !== before) hasher.group(groups[group]!)
-    before = group
-    putLatin1(hasher.packed(payments, token), payload, at)
+function hashTokens(payments: PackedPayments, groups: readonly Uint8Array[], digests: Uint8Array): void {
+  let transaction = -1
+  let leftInPayment = 0
+  let token = 0
+  let group = -1
+  const nextToken = (): Uint8Array => {
     token = payments.after(token)
+    while (leftInPayment === 0) {
+      leftInPayment = payments.sizeOf(++transaction)
+      token = payments.first(transaction)
+    }
+    leftInPayment--
+    if (payments.group(token) !== group) {
+      group = payments.group(token)
+      hasher.group(groups[group]!)
+    }
+    return hasher.bytesToHash(payments, token)
   }
-  payloadWords.setUint32(end, member.length)
-  putLatin1(member, payload, end + 4)
-  return payload.subarray(0, end + 4 + member.length)
+  sha256Each(payments.tokens, nextToken, digests)
+}
+
+/** Fills `signed` with each payment's digest, which covers the hashes of its tokens, and its holder's signature. */
+function hashPayloads(payments: PackedPayments, member: string, { tokens, signed }: PaymentHashes): void {
+  const signedWords = wordsOf(signed)
+  let start = 0
+  const nextPayload = (transaction: number): Uint8Array => {
+    const count = payments.sizeOf(transaction)
+    const end = payloadHeadBytes + count * 32
+    payments.copyHead(transaction, payloadWords, payloadPrefix.length)
+    payloadWords.setUint32(payloadHeadBytes - 4, count)
+    copyWords(tokens, start, count * 32, payloadWords, payloadHeadBytes)
+    start += count * 32
+    payloadWords.setUint32(end, member.length)
+    putLatin1(member, payload, end + 4)
+    return payload.subarray(0, end + 4 + member.length)
+  }
+  sha256Each(payments.count, nextPayload, signed, decidedPaymentBytes)
+  for (let transaction = 0; transaction < payments.count; transaction++)
+    payments.copySignature(transaction, signedWords, transaction * decidedPaymentBytes + 32)
 }

@@ -1,9 +1,9 @@
 // Writes the leaves of payments straight from the columns of a judgement: the same bytes as
 // `encodeTransactionVerdict` in proto/verdict.ts, without an object for each token.
 import { copyWords, putHex, wordsOf } from '../../proto/bytes.ts'
-import { type Digest, domainPrefix, sha256Latin1 } from '../../proto/hash.ts'
+import { type Digest, domainPrefix } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import { merkleRootOfLatin1 } from '../../proto/merkle.ts'
+import { merkleRootOfLeaves } from '../../proto/merkle.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import type { FirstUse, Reason, Verdict } from '../../proto/verdict.ts'
 import { hashPayments, Judgement, type PresentedTokens, reasonCodes, useCodes, verdictOf } from './judgement.ts'
@@ -58,7 +58,8 @@ export function writeTransactionLeaves(presented: PresentedTokens, judgement: Ju
   const { payments, pending } = presented
   const signed = wordsOf(judgement.hashes.signed)
   const starts = [0]
-  const hashes = judgement.payments.map(({ count }, transaction) => {
+  const root = merkleRootOfLeaves(payments.count, transaction => {
+    const { count } = judgement.payments[transaction]!
     const start = starts[transaction]!
     buffer.set(leafPrefix, start)
     words.setUint16(start + leafPrefix.length, transaction)
@@ -67,12 +68,12 @@ export function writeTransactionLeaves(presented: PresentedTokens, judgement: Ju
     words.setUint32(start + headBytes - 4, count)
     const end = putTokens(presented, judgement, transaction, start + headBytes)
     starts.push(end)
-    return sha256Latin1(buffer.subarray(start, end))
+    return buffer.subarray(start, end)
   })
   const all = buffer.slice(0, starts.at(-1))
-  const encoded = hashes.map((_, at) => all.subarray(starts[at]! + leafPrefix.length, starts[at + 1]))
+  const encoded = judgement.payments.map((_, at) => all.subarray(starts[at]! + leafPrefix.length, starts[at + 1]))
   const allValid = judgement.reason.every(reason => reason === reasonCodes.valid)
-  return { encoded, root: merkleRootOfLatin1(hashes), allValidFor: allValid ? presented.member : undefined }
+  return { encoded, root, allValidFor: allValid ? presented.member : undefined }
 }
 
 function putTokens(

@@ -1,7 +1,9 @@
 // What the single operations cost on this machine: signatures, hashes, certificates.
 
 import { rounded } from '../../cli/shared/statistics.ts'
-import { hashParts, sha256 } from '../../proto/hash.ts'
+import { putLatin1 } from '../../proto/bytes.ts'
+import { hashParts, sha256, sha256Latin1 } from '../../proto/hash.ts'
+import { sha256Each } from '../../proto/hash-lanes.ts'
 import { sign, signingKeyFromSeed, verify } from '../../proto/keys.ts'
 import { merkleRoot } from '../../proto/merkle.ts'
 import { TokenHasher } from '../../proto/token.ts'
@@ -20,6 +22,20 @@ function perSecond(operation: () => void, seconds: number): number {
   return count / ((performance.now() - start) / 1000)
 }
 
+type Operation = readonly [name: string, unit: string, run: () => unknown]
+
+/** A hundred messages of one length, in lanes and one by one. Shows whether the lanes pay on this processor. */
+function hashBatches(length: number): Operation[] {
+  const [message, digests] = [new Uint8Array(length), new Uint8Array(100 * 32)]
+  const oneByOne = (): void => {
+    for (let at = 0; at < digests.length; at += 32) putLatin1(sha256Latin1(message), digests, at)
+  }
+  return [
+    [`100 hashes of ${length} bytes, as a batch`, 'batches/s', () => sha256Each(100, () => message, digests)],
+    [`100 hashes of ${length} bytes, one by one`, 'batches/s', oneByOne],
+  ]
+}
+
 /** Rows for the operations on which the ledger's speed rests; `seconds` for all of them together. */
 export function benchCrypto(seconds: number): BenchRow[] {
   const key = signingKeyFromSeed(sha256(Buffer.from('a key of a benchmark')))
@@ -29,12 +45,14 @@ export function benchCrypto(seconds: number): BenchRow[] {
   hasher.group(message)
   const block = Buffer.alloc(9_000, 7)
   const leaves = Array.from({ length: 20 }, (_, index) => sha256(Buffer.from([index])))
-  const operations: readonly (readonly [string, string, () => unknown])[] = [
+  const operations: readonly Operation[] = [
     ['Ed25519 signature', 'signatures/s', () => sign('tokenSignature', message, key)],
     ['Ed25519 verification', 'verifications/s', () => verify('tokenSignature', message, key.publicKey, signature)],
     ['token hash', 'tokens/s', () => hasher.hash(7, signature)],
     ['SHA-256 of a token block', 'blocks/s', () => hashParts('record', block)],
     ['Merkle root of 20 leaves', 'roots/s', () => merkleRoot(leaves)],
+    // a token, and the longest message that fits into a lane
+    ...[114, 247].flatMap(hashBatches),
   ]
   return operations.map(([operation, unit, run]) => ({
     operation,
