@@ -7,6 +7,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { merkleLevels, pathInLevels } from '../../proto/merkle.ts'
 import type { RecordAnswer } from '../../proto/wire/client-messages.ts'
 import type { ChainStore, StoredAnswer, StoredBlock } from '../replica/chain-store.ts'
+import type { FinalRecord } from '../replica/executor.ts'
 
 type KeptAnswer = Pick<StoredAnswer, 'leaf' | 'transactions'>
 
@@ -37,6 +38,56 @@ export class BlockAnswers {
   at(place: number, { leaf, transactions }: KeptAnswer): RecordAnswer {
     const path = pathInLevels(this.#levels, place).map(toHex)
     return { recordLeaf: leaf, leafIndex: place, path, transactionLeaves: transactions, ...this.#shared }
+  }
+}
+
+/** The most memory that recent answers take: room for some thousand token blocks of a hundred tokens. */
+const recentBytesMax = 8 * 1024 * 1024
+
+/** Estimates the memory of a final record, with the objects around its leaves. */
+const memoryOf = ({ answer }: FinalRecord): number =>
+  answer.transactions.reduce((sum, leaf) => sum + leaf.length + 128, 1_024)
+
+/**
+ * The answers to the newest final records. A validator that is behind a client gets its submissions after their
+ * decision, and rebuilding an answer from the store would cost it about as much as deciding the record did.
+ */
+export class RecentAnswers {
+  readonly #chain: ChainStore
+  /** Oldest first. */
+  readonly #records = new Map<Digest, FinalRecord>()
+  #bytes = 0
+  /** Late submissions come in the order of their blocks, so the next one probably needs the same block. */
+  #lastBlock: BlockAnswers | undefined
+
+  constructor(chain: ChainStore) {
+    this.#chain = chain
+  }
+
+  /** Remembers records that are final and on disk, and forgets the oldest. */
+  add(records: readonly FinalRecord[]): void {
+    for (const record of records) {
+      this.#records.set(record.digest, record)
+      this.#bytes += memoryOf(record)
+    }
+    for (const oldest of this.#records.values()) {
+      if (this.#bytes <= recentBytesMax) break
+      this.#records.delete(oldest.digest)
+      this.#bytes -= memoryOf(oldest)
+    }
+  }
+
+  /** Returns the leaves of a record, if it is recent. */
+  leavesOf(record: Digest): KeptAnswer | undefined {
+    return this.#records.get(record)?.answer
+  }
+
+  /** Returns the answer to a record, if it is recent. */
+  answerTo(record: Digest): RecordAnswer | undefined {
+    const recent = this.#records.get(record)
+    if (!recent) return undefined
+    if (this.#lastBlock?.stored !== recent.stored) this.#lastBlock = new BlockAnswers(this.#chain, recent.stored)
+    return this.#lastBlock.at(recent.place, recent.answer)
   }
 }
 

@@ -12,7 +12,6 @@ import {
 } from '../../proto/wire/client-messages.ts'
 import { codeOf, isDamage, isSendersFault } from '../faults.ts'
 import { signingRoles } from '../ledger/admission.ts'
-import type { Answer } from '../ledger/leaves.ts'
 import { headOf, sequenceOfSigner } from '../ledger/queries.ts'
 import type { Admission } from '../mempool/admission.ts'
 import type { FairQueue } from '../mempool/fair-queue.ts'
@@ -22,7 +21,7 @@ import { TimeShares } from '../p2p/time-shares.ts'
 import type { ChainStore } from '../replica/chain-store.ts'
 import type { Executor, FinalRecord } from '../replica/executor.ts'
 import type { ClientReply } from '../replica/fault-injection.ts'
-import { answerTo, BlockAnswers } from './answers.ts'
+import { answerTo, BlockAnswers, RecentAnswers } from './answers.ts'
 
 export interface ClientsPorts {
   /** Where everybody's messages wait their turn. */
@@ -67,11 +66,12 @@ export class Clients {
   readonly #clients = new Set<Client>()
   readonly #waiting = new Map<Digest, Set<Client>>()
   readonly #shares = new TimeShares(networkLimits.clientTimeShare, networkLimits.clientBurstMs)
-  /** The answers of the last commit, so that followers who keep up cost no reading. */
-  #newest = new Map<Digest, Answer>()
+  /** Spares the store for late submissions, and for followers who keep up. */
+  readonly #recent: RecentAnswers
 
   constructor(ports: ClientsPorts) {
     this.#ports = ports
+    this.#recent = new RecentAnswers(ports.chain)
   }
 
   get count(): number {
@@ -200,9 +200,10 @@ export class Clients {
     })
     if (state === 'held' && !sentToAll) this.#ports.gossip(signed)
     if (!wanted) return
-    if (state === 'decided')
-      this.#send(client, id, { type: 'answer', answer: answerTo(this.#ports.chain, signed.digest)! })
-    else this.#wait(client, signed.digest, id)
+    if (state === 'decided') {
+      const answer = this.#recent.answerTo(signed.digest) ?? answerTo(this.#ports.chain, signed.digest)!
+      this.#send(client, id, { type: 'answer', answer })
+    } else this.#wait(client, signed.digest, id)
   }
 
   #wait(client: Client, digest: Digest, id: number): void {
@@ -242,7 +243,7 @@ export class Clients {
   /** Records are final and on disk: sends them to whoever waits for them, then to whoever follows the ledger. */
   recordsFinal(records: readonly FinalRecord[]): void {
     this.answer(records)
-    this.#newest = new Map(records.map(({ digest, answer }) => [digest, answer]))
+    this.#recent.add(records)
     for (const client of this.#clients) for (const id of client.follows.keys()) void this.#followOn(client, id)
   }
 
@@ -304,12 +305,12 @@ export class Clients {
     const stored = chain.mustHave(height)
     let block: BlockAnswers | undefined
     for (const [place, digest] of stored.block.records.entries()) {
-      const newest = this.#newest.get(digest)
-      const kept = newest ?? chain.decision(digest)
+      const recent = this.#recent.leavesOf(digest)
+      const kept = recent ?? chain.decision(digest)
       if (!kept) throw new MupibError('store_corrupt', `the answer to record ${digest} is missing`)
       if (!follow.kinds.has(decodeRecordVerdict(kept.leaf).kind)) continue
       block ??= new BlockAnswers(chain, stored)
-      this.#send(client, id, { type: 'answer', answer: block.at(place, newest ?? chain.answer(digest)!) })
+      this.#send(client, id, { type: 'answer', answer: block.at(place, recent ?? chain.answer(digest)!) })
       yield
     }
   }

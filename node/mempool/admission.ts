@@ -120,7 +120,9 @@ export class Admission {
     const { mempool, chain, executor, network } = this.#ports
     const { digest } = signed
     if (chain.isDecided(digest)) return 'decided'
-    checkForm(signed, network)
+    // A record that a proposal brought was checked then, and its client's copy has the same bytes.
+    const isChecked = mempool.get(digest)?.signed === signed
+    if (!isChecked) checkForm(signed, network)
     const signer = executor.signerOf(signed)
     if (!signer)
       throw new MupibError('unknown_signer', 'no member of this network has the certificate that signed the record', {
@@ -128,7 +130,7 @@ export class Admission {
         hint: 'have the authority admit it first',
       })
     if (!isProposedOnly) this.#checkBudget(signed.record.signer)
-    if (!verifyRecord(signed, signer.key, this.#check))
+    if (!isChecked && !verifyRecord(signed, signer.key, this.#check))
       throw new MupibError('bad_signature', 'the signature of the record does not hold')
     const added = mempool.add(signed, signer.sequence.name, isProposedOnly)
     if (added === 'known') return added

@@ -16,6 +16,7 @@ export class FairQueue {
   #timer: NodeJS.Timeout | undefined
   #isAwake = false
   #restUntil = 0
+  #ranAt = Number.NEGATIVE_INFINITY
 
   /**
    * @param restShare pause after a slice, as a multiple of the time it took; other events always get their turn in
@@ -29,6 +30,11 @@ export class FairQueue {
   /** Returns the number of waiting steps by party. */
   waiting(): Map<string, number> {
     return new Map([...this.#steps, ...this.#paused].map(([party, steps]) => [party, steps.length]))
+  }
+
+  /** Returns whether steps wait, or one has run within so many milliseconds. */
+  isBusy(withinMs: number): boolean {
+    return this.#steps.size > 0 || this.#paused.size > 0 || performance.now() - this.#ranAt < withinMs
   }
 
   add(party: string, step: Step): void {
@@ -94,6 +100,7 @@ export class FairQueue {
       if (this.#steps.delete(party) && steps.length > 0) this.#steps.set(party, steps)
     }
     const now = performance.now()
+    this.#ranAt = now
     this.#restUntil = now + this.#restShare * (now - begun)
     this.#isAwake = false
     this.#wake()

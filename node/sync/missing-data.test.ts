@@ -81,7 +81,8 @@ it.each([
     genesis: await testGenesis(),
     executor: { isAwaited: (digest: string) => missing.has(digest) },
     admission: { takeProposed },
-    inbox: { run: async (_: string, task: () => unknown) => task() },
+    core: { view: 1 },
+    inbox: { isBusy: () => false, run: async (_: string, task: () => unknown) => task() },
     fetcher,
   } as unknown as MissingDataPorts).fetchRecords({ header: { view: 1 }, records: [...missing] } as unknown as Block)
   await new Promise(resolve => setImmediate(resolve))

@@ -30,6 +30,15 @@ import type { Attempt, Fetcher } from './fetcher.ts'
 /** How often to ask for what one validator announced. */
 const announcedAttempts = 4
 
+/** The wait for a proposed record to come from its client, before it is fetched. */
+const arrivalWait = {
+  /** Pause between two looks at the inbox. The wait ends once the inbox has been idle for this long. */
+  stepMs: 10,
+  /** All waits of one view together take at most this part of a view's timeout, and at most `mostMs`. */
+  timeoutShare: 1 / 4,
+  mostMs: 250,
+}
+
 export interface MissingDataPorts {
   readonly genesis: Genesis
   readonly self: number
@@ -53,6 +62,8 @@ export class MissingData {
   readonly #ports: MissingDataPorts
   /** Time spent on announced records, on useless gossip, and on useless answers for blocks; each by validator. */
   readonly #shares = new TimeShares()
+  /** How long blocks have waited for clients' records in the newest view in which one did. */
+  #waited = { view: -1, ms: 0 }
 
   constructor(ports: MissingDataPorts) {
     this.#ports = ports
@@ -106,8 +117,39 @@ export class MissingData {
     )
   }
 
-  /** Fetches records that a block needs. The admission reports when they have arrived. */
+  /**
+   * Fetches records that a block needs. The admission reports when they have arrived.
+   *
+   * Clients send their records to every validator, so while the inbox is busy, the missing ones are probably on their
+   * way through it. A validator that fetched them would handle each twice and fall further behind, so it waits first.
+   * Any client can keep the inbox busy. The wait is therefore limited both for a block and for a view, in which a
+   * validator may have to execute several blocks.
+   */
   fetchRecords(block: Block): void {
+    const { executor, genesis, inbox } = this.#ports
+    const mostMs = Math.min(genesis.timing.timeoutMs * arrivalWait.timeoutShare, arrivalWait.mostMs)
+    const begun = performance.now()
+    let lookedAt = begun
+    const look = (): void => {
+      const now = performance.now()
+      const waitedMs = Math.max(now - begun, this.#addWait(now - lookedAt))
+      lookedAt = now
+      if (!block.records.some(digest => executor.isAwaited(digest))) return
+      const pauseMs = Math.min(arrivalWait.stepMs, mostMs - waitedMs)
+      if (pauseMs > 0 && inbox.isBusy(arrivalWait.stepMs)) setTimeout(look, pauseMs).unref()
+      else this.#requestRecords(block)
+    }
+    look()
+  }
+
+  /** Counts a wait against the current view. Returns that view's total. */
+  #addWait(ms: number): number {
+    const { view } = this.#ports.core
+    this.#waited = { view, ms: ms + (this.#waited.view === view ? this.#waited.ms : 0) }
+    return this.#waited.ms
+  }
+
+  #requestRecords(block: Block): void {
     const { executor, genesis, admission } = this.#ports
     const leader = leaderOf(block.header.view, genesis.validators.length)
     // all of them, because a block that is abandoned and taken up again during the fetch may lack others by then

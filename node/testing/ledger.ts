@@ -9,7 +9,7 @@ import type { FetchRequest, FetchResponse } from '../../proto/wire/validator-mes
 import { type Home, readHome } from '../home.ts'
 import { Mempool } from '../mempool/mempool.ts'
 import { heldRecordOperations } from '../replica/chain-store.ts'
-import { Executor } from '../replica/executor.ts'
+import { type Commit, Executor } from '../replica/executor.ts'
 import { Proposer } from '../replica/proposer.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../storage/memory-database.ts'
 import { serve } from '../sync/server.ts'
@@ -100,7 +100,7 @@ export class TestLedger {
   }
 
   /** Makes every executed block final with one certificate for the last block. */
-  async finalize(): Promise<void> {
+  async finalize(): Promise<Commit> {
     const { block, outcome } = this.#head
     const ballot = { kind: 'finalize', view: block.header.view, digest: block.digest, outcome } as const
     const quorum = quorumOf(this.genesis.validators.length)
@@ -108,6 +108,7 @@ export class TestLedger {
     const commit = this.executor.commit(this.#unfinalized.splice(0), { steps: [], certificate })
     await this.home.database.write(commit.operations, { sync: true })
     commit.written()
+    return commit
   }
 
   answer(request: FetchRequest): Promise<FetchResponse> {

@@ -17,6 +17,7 @@ export const isTight = (seed: number, manifest: Manifest): boolean => seed >= ti
 const values: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'proto/limits.ts': { 'unfinalizedBlocks:': 4, 'fetchBlocks:': 8, 'announceDigests:': 3 },
   'node/client/settings.ts': { 'inFlightRecords:': 3, 'sessionBytes:': 1, 'followedBytes:': 1 },
+  'node/client-api/answers.ts': { 'recentBytesMax =': 4_096 },
   'node/client-api/clients.ts': { 'blocksAtOnce =': 2 },
   'node/replica/signatures.ts': { 'signaturesRemembered =': 16 },
   'node/storage/database.ts': { 'rowsAtOnce =': 2 },
