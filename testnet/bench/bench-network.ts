@@ -14,7 +14,7 @@ import { killActor, restartActor } from '../network/control.ts'
 import { localTokenValue } from '../network/create.ts'
 import type { Actor } from '../network/folders.ts'
 import { type Progress, type RunningNetwork, type UpOptions, upNetwork } from '../network/network.ts'
-import { cpuCounter } from '../network/process-table.ts'
+import { cpuCounter, peakMemoryBytes } from '../network/process-table.ts'
 import { sum } from '../shared/lists.ts'
 import { openScratch } from '../shared/scratch.ts'
 import { assertAllValid } from './block-load.ts'
@@ -39,18 +39,22 @@ export interface Measured {
   readonly seconds: number
   /** CPU seconds by process: those of the network by name, and `client`, this process. */
   readonly cpu: ReadonlyMap<string, number>
+  /** The most resident memory that each process of the network has had since its start, in bytes. */
+  readonly peakMemory: ReadonlyMap<string, number>
 }
 
 /** Starts a stretch of the clock and of all CPU counters; the function it returns ends it, or throws `stopped`. */
 export function measure(
   processes: Iterable<readonly [string, { readonly run: { readonly pid: number } }]>,
 ): () => Measured {
-  const counters = [...processes].map(([name, { run }]) => [name, cpuCounter(name, run.pid)] as const)
+  const pids = [...processes].map(([name, { run }]) => [name, run.pid] as const)
+  const counters = pids.map(([name, pid]) => [name, cpuCounter(name, pid)] as const)
   const [ownBefore, start] = [process.cpuUsage(), performance.now()]
   return () => {
     const { user, system } = process.cpuUsage(ownBefore)
     const cpu = new Map(counters.map(([name, used]) => [name, used()])).set('client', (user + system) / 1e6)
-    return { seconds: (performance.now() - start) / 1000, cpu }
+    const seconds = (performance.now() - start) / 1000
+    return { seconds, cpu, peakMemory: new Map(pids.map(([name, pid]) => [name, peakMemoryBytes(pid)])) }
   }
 }
 

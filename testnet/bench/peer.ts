@@ -8,7 +8,7 @@ import { type BenchNetwork, networkCpu, onBenchNetwork } from './bench-network.t
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { onCometbft, runCometbft } from './cometbft.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
-import { type Contender, fullLoad, measureThroughput, perMillion, type Throughput } from './throughput.ts'
+import { type Contender, fullLoad, measureThroughput, mebibytes, perMillion, type Throughput } from './throughput.ts'
 
 const rounds = 5
 const inFlight = [256, 64, 1]
@@ -70,6 +70,36 @@ function rowsOf(system: string, x: number, figures: Figures): BenchRow[] {
   ]
 }
 
+/** CPU seconds per million tokens, for each validator. */
+const cpuOfEach = (run: Throughput): number[] =>
+  [...run.cpu].filter(([name]) => name !== 'client').map(([, seconds]) => perMillion(run, seconds))
+
+const memoryOfEach = ({ peakMemory }: Throughput): number[] => [...peakMemory.values()].map(mebibytes)
+
+/** Rows for the worst round: a median would hide a validator that lags in some rounds only. */
+function validatorRows(system: string, all: readonly Round[]): BenchRow[] {
+  const balanceRows = inFlight.map((count, at) => {
+    const ratios = all.map(({ loads }) => {
+      const cpu = cpuOfEach(loads[at]!)
+      return rounded(Math.max(...cpu) / (sum(cpu) / cpu.length), 2)
+    })
+    return {
+      operation: `${system}: CPU of the busiest validator, of the mean, ${count} in flight`,
+      value: Math.max(...ratios),
+      unit: 'ratio',
+      detail: `the highest of ${ratios.join(', ')}`,
+    }
+  })
+  const peaks = all.map(({ loads }) => Math.max(...loads.flatMap(memoryOfEach)))
+  const memoryRow = {
+    operation: `${system}: peak memory of a validator`,
+    value: Math.max(...peaks),
+    unit: 'MiB',
+    detail: `the highest of ${peaks.join(', ')}`,
+  }
+  return [...balanceRows, memoryRow]
+}
+
 function ledgerOf(bench: BenchNetwork, blocks: readonly Uint8Array[], signal: AbortSignal): Contender {
   let unused = blocks.values()
   return {
@@ -89,9 +119,13 @@ async function runRound(ledger: Contender, seconds: number, progress: Progress):
   progress(`${rounded(warmUpRate)} tokens/s meanwhile`)
   const loads: Throughput[] = []
   for (const blocksInFlight of inFlight) {
-    loads.push(await ledger.measure({ blocksInFlight, seconds, warmUp: rampSeconds }))
-    const { tokensPerSecond, medianMs, cpuSecondsPerMillionTokens: cpu } = figuresOf(loads.slice(-1))
+    const run = await ledger.measure({ blocksInFlight, seconds, warmUp: rampSeconds })
+    loads.push(run)
+    const { tokensPerSecond, medianMs, cpuSecondsPerMillionTokens: cpu } = figuresOf([run])
     progress(`${blocksInFlight} in flight: ${tokensPerSecond} tokens/s, ${medianMs} ms, ${cpu} CPU s per million`)
+    progress(
+      `by validator: ${cpuOfEach(run).join(', ')} CPU s per million; at most ${memoryOfEach(run).join(', ')} MiB`,
+    )
   }
   return { warmUpRate, loads }
 }
@@ -113,7 +147,8 @@ function compare(own: readonly Round[], theirs: readonly Round[]): BenchRow[] {
     return [...rowsOf('mupib', count, ours), ...rowsOf('CometBFT', count, peers), ...ratios]
   })
   const [ours, peers] = [own, theirs].map(all => all.map(({ warmUpRate }) => warmUpRate))
-  return [...loadRows, ratioRow('throughput', 'during the warm-up', percentile(ours!, 0.5)!, percentile(peers!, 0.5)!)]
+  const warmUpRow = ratioRow('throughput', 'during the warm-up', percentile(ours!, 0.5)!, percentile(peers!, 0.5)!)
+  return [...loadRows, warmUpRow, ...validatorRows('mupib', own), ...validatorRows('CometBFT', theirs)]
 }
 
 /** Rows: medians of both, and this ledger's figures as multiples of the other's, with many and few blocks in flight. */

@@ -54,7 +54,9 @@ export async function measureThroughput(
 export const perMillion = ({ tokens }: Pick<Throughput, 'tokens'>, cpuSeconds: number): number =>
   rounded((cpuSeconds / tokens) * 1e6, 2)
 
-/** Rows: tokens finalized per second, with the CPU time of all and of each process, and latencies under this load. */
+export const mebibytes = (bytes: number): number => Math.round(bytes / 2 ** 20)
+
+/** Rows: tokens finalized per second, the CPU time of all processes and of each, their memory, and latencies under this load. */
 export async function benchThroughput(
   options: BenchOptions,
   progress: Progress,
@@ -65,7 +67,7 @@ export async function benchThroughput(
     progress(`submitting for ${options.warmUp} + ${options.seconds} s, ${fullLoad.blocksInFlight} blocks in flight`)
     return measureThroughput(bench, blocks.values(), { ...fullLoad, ...options }, signal)
   })
-  const { tokens, seconds, cpu, latenciesMs } = measured
+  const { tokens, seconds, cpu, peakMemory, latenciesMs } = measured
   return [
     {
       operation: 'tokens finalized',
@@ -81,5 +83,10 @@ export async function benchThroughput(
       cpuSecondsPerMillionTokens: perMillion(measured, used),
     })),
     ...latencyRows('verdict under load', latenciesMs, `${fullLoad.blocksInFlight} blocks in flight`),
+    ...[...peakMemory].map(([name, bytes]) => ({
+      operation: `peak memory of ${name}`,
+      value: mebibytes(bytes),
+      unit: 'MiB',
+    })),
   ]
 }
