@@ -10,6 +10,7 @@ import { channelSchemas } from '../channel/escrow/schemas.ts'
 import { channelWork } from '../channel/limits.ts'
 import { FieldReader } from '../shared/config.ts'
 import { addMemberRoutes } from '../shared/member-routes.ts'
+import { addOpenApiRoute } from '../shared/openapi.ts'
 import { checkDigest, presentedFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
 import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../shared/server.ts'
@@ -19,6 +20,7 @@ import type { Auditor } from './auditor.ts'
 import { presentedMaterial } from './findings.ts'
 import { type AuditorOperations, isOwnKey, presentedOf, toldJson } from './operations.ts'
 import { trustJson } from './reports.ts'
+import { auditorRoutes } from './route-descriptions.ts'
 import { addTokenStateRoute } from './token-state.ts'
 
 interface ByDigest {
@@ -46,6 +48,7 @@ export function createAuditorServer(
   server.addHook<{ Querystring: { newest?: unknown } }>('preHandler', async ({ caller, query: { newest } }) => {
     if (caller?.role === 'vendor' && typeof newest === 'string') await auditor.storeCheck.hear(caller.name, newest)
   })
+  addOpenApiRoute(server, `auditor ${auditor.home.name}`, auditorRoutes)
   addPartyRoutes(server, auditor, operations)
   addOperatorRoutes(server, operations)
   addTokenStateRoute(server, auditor)

@@ -2,16 +2,19 @@
 // from them.
 import { limits } from '../../proto/limits.ts'
 import { channel, terms } from '../channel/escrow/schemas.ts'
+import { certificate, group, groups, statement, tokenStateRoute, tokens } from '../shared/payment-schemas.ts'
 import {
   amount,
   anyHex,
   count,
   countText,
+  formerField,
   hex,
   list,
   number,
   object,
   proof,
+  report,
   route,
   signedAmount,
   text,
@@ -27,32 +30,16 @@ const cashBooked = object({ account }, { bookedBefore: time })
 const cashOrder = object({
   account: hex(32),
   amount,
-  reference: { type: 'string', minLength: 1, maxLength: referenceBytesMax, pattern: '^\\P{Cc}+$' },
+  // no control characters; validators of OpenAPI read patterns without the flag that \P{Cc} needs
+  reference: { type: 'string', minLength: 1, maxLength: referenceBytesMax, pattern: '^[^\\x00-\\x1f\\x7f-\\x9f]+$' },
 })
 
-const group = object({
-  bank: hex(32),
-  publication: number,
-  value: amount,
-  issuedAt: time,
-  payBy: time,
-  expiry: time,
-  holder: hex(32),
-})
 const looseToken = object({ group, index: count, signature: hex(64) })
 const handedOut = { publication: number, tokens: list(looseToken), proof }
-const statement = object({ content: anyHex(1024), signature: hex(64) })
 const order = hex(16)
 const orderCount = { type: 'integer', minimum: 1, maximum: limits.publicationTokens }
 
-const returned = object({
-  groups: list(group, limits.blockGroups, 1),
-  payment: object({
-    time,
-    signature: hex(64),
-    tokens: list(object({ group: count, index: count, signature: hex(64) }), limits.blockTokens, 1),
-  }),
-})
+const returned = object({ groups, payment: object({ time, signature: hex(64), tokens }) })
 
 const statementRow = object(
   {
@@ -99,36 +86,39 @@ const transferred = object({
   state: { type: 'string', enum: ['paid', 'repeated', 'insufficient_funds', 'no_account', 'recalled'] },
 })
 const paidFor = object({ record: hex(32), auditor: hex(32), user: hex(32), number, tokens: count, amount, time })
-const books = object({
-  entries: count,
-  accounts: object({ count, total: amount }),
-  own: object({ cash: signedAmount, tokens: amount, expired: amount, escrow: amount }),
-  openChannels: object({ count, amount }),
-  doubtedChannels: list(
-    object({ clientKey: text, channels: count, open: text, claimed: text }, { client: text, vendor: text }),
-  ),
-  stolen: object({ publications: list(number), amount, returned: amount }),
-  openOrders: object({ count, amount }),
-  outstandingTokens: list(
-    object({
-      publication: number,
-      value: amount,
-      expiry: time,
-      issued: count,
-      redeemed: count,
-      returned: count,
-      expired: count,
-      outstanding: count,
-    }),
-  ),
-  check: object({ sum: signedAmount, holds: { type: 'boolean' }, faults: list(text) }),
-})
+const books = object(
+  {
+    entries: count,
+    accounts: object({ count, total: amount }),
+    own: object({ cash: signedAmount, tokens: amount, expired: amount, escrow: amount }),
+    openChannels: object({ count, amount }),
+    doubtedChannels: list(
+      object({ clientKey: text, channels: count, open: text, claimed: text }, { client: text, vendor: text }),
+    ),
+    stolen: object({ publications: list(number), amount, returned: amount }),
+    openOrders: object({ count, amount }),
+    outstandingTokens: list(
+      object({
+        publication: number,
+        value: amount,
+        expiry: time,
+        issued: count,
+        redeemed: count,
+        returned: count,
+        expired: count,
+        outstanding: count,
+      }),
+    ),
+    check: object({ sum: signedAmount, holds: { type: 'boolean' }, faults: list(text) }),
+  },
+  { openSessions: formerField, transfers: formerField, redemptions: formerField },
+)
 
 const misconduct = { type: 'string', enum: Object.keys(misconducts) } as const
 const reputation = object({
   key: hex(32),
   reputation: count,
-  findings: list(object({ kind: misconduct, channel: hex(32), severity: count, time })),
+  findings: list(object({ kind: misconduct, channel: hex(32), severity: count, time }, { session: formerField })),
 })
 /** Most statements or answers in one request. */
 const batchMax = 1_024
@@ -137,9 +127,9 @@ const noBody = object({})
 
 /** Schemas of the routes. */
 export const bankSchemas = {
-  status: route('whether and how it runs', { type: 'object', additionalProperties: true }),
+  status: route('whether and how it runs', report),
   openAccount: route('opens an account for the party of a certificate', object({ account }), {
-    body: object({ certificate: { type: 'string', maxLength: 8_192, description: 'base64 of its DER' } }),
+    body: object({ certificate }),
   }),
   accounts: route('all accounts, or those in use under a name', object({ accounts: list(account) }), {
     querystring: object({}, { name: text }),
@@ -207,17 +197,7 @@ export const bankSchemas = {
       ),
     },
   ),
-  tokenState: route(
-    'what became of own tokens, as far as the bank knows',
-    object({
-      states: {
-        type: 'object',
-        additionalProperties: { type: 'string', enum: ['unknown', 'queued', 'consumed'] },
-        description: 'by serial',
-      },
-    }),
-    { body: object({ serials: list({ type: 'string', maxLength: 128 }, limits.blockTokens, 1) }) },
-  ),
+  tokenState: tokenStateRoute({ type: 'string', enum: ['unknown', 'queued', 'consumed'] }, 'bank'),
   openChannel: route(
     "puts the caller's money for a channel into escrow, signs its terms, and answers once it is open on the ledger",
     channel,

@@ -1,5 +1,4 @@
 // The bank's HTTP API: parties with an account ask about their own; everything else is for its operator.
-import swagger from '@fastify/swagger'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { bytesEqual, bytesOfHex, fromHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -7,6 +6,7 @@ import { decodeStatement, type StatementJson, statementToJson as signedToJson } 
 import { isoTime } from '../../proto/time.ts'
 import { hangUpOf } from '../shared/admission.ts'
 import { addMemberRoutes } from '../shared/member-routes.ts'
+import { addOpenApiRoute } from '../shared/openapi.ts'
 import { plain } from '../shared/output.ts'
 import { returnFromJson } from '../shared/payment.ts'
 import { schemaFault } from '../shared/schemas.ts'
@@ -59,27 +59,12 @@ interface StatementQuery {
 export function createBankServer(bank: Bank, operations: BankOperations, options: ServerOptions): FastifyInstance {
   const server = createServer(options)
   server.setSchemaErrorFormatter((faults, part) => schemaFault(faults, part))
-  void server.register(swagger, {
-    openapi: {
-      openapi: '3.0.3',
-      info: {
-        title: `bank ${bank.home.name}`,
-        version: '1',
-        description:
-          'Requests and replies are signed, as docs/decisions/signed-http.md says. Whatever changes something may be repeated.',
-      },
-    },
-  })
-  // in a separate plugin, so that the one before sees its routes
-  void server.register((routes, _options, done) => {
-    routes.get('/openapi.json', { config: { access: 'anyone' }, schema: { hide: true } }, () => server.swagger())
-    addPartyRoutes(routes, bank)
-    addOperatorRoutes(routes, operations, bank)
-    addTokenRoutes(routes, operations, bank)
-    addChannelRoutes(routes, bank)
-    addMemberRoutes(routes, bank.book, () => bank.startedAt)
-    done()
-  })
+  addOpenApiRoute(server, `bank ${bank.home.name}`)
+  addPartyRoutes(server, bank)
+  addOperatorRoutes(server, operations, bank)
+  addTokenRoutes(server, operations, bank)
+  addChannelRoutes(server, bank)
+  addMemberRoutes(server, bank.book, () => bank.startedAt)
   return server
 }
 

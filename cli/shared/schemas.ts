@@ -15,13 +15,21 @@ export const countText = { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } a
 export const countTextMax = 10 ** 15 - 1
 export const text = { type: 'string' } as const
 export const number = { type: 'integer', minimum: 1 } as const
+/** In a query: whether to wait for news. */
+export const wait = { type: 'string', enum: ['0', '1'] } as const
+/** An answer whose fields the schema does not list. */
+export const report = { type: 'object', additionalProperties: true } as const
+/** A field that is kept for programs of an earlier release. /openapi.json leaves it out. */
+export const formerField = { deprecated: true } as const
 
 /** An object with exactly these properties; those in `optional` may be absent. */
 export function object<T extends Record<string, object>>(required: T, optional: Record<string, object> = {}) {
+  const names = Object.keys(required)
   return {
     type: 'object',
     additionalProperties: false,
-    required: Object.keys(required),
+    // OpenAPI 3.0 forbids an empty list
+    ...(names.length > 0 && { required: names }),
     properties: { ...required, ...optional },
   }
 }
