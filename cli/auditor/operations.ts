@@ -5,6 +5,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { type StatementJson, statementToJson } from '../../proto/statements.ts'
+import { withFormerNames } from '../compat/http.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
 import { statementFromJson } from '../shared/authorization.ts'
 import { FieldReader } from '../shared/config.ts'
@@ -91,13 +92,13 @@ export async function auditorOperations(auditor: Auditor) {
     async submit(payment: unknown) {
       const { vendorCertificate, ...body } = (payment ?? {}) as Json
       const vendor: Certificate = checks.check(certificateBytes(String(vendorCertificate)), ['vendor'], Date.now())
-      return toldJson(auditor, await intake.present(presentedOf(auditor, body), vendor))
+      return withFormerNames(toldJson(auditor, await intake.present(presentedOf(auditor, body), vendor)))
     },
     /** Returns the answer to a payment, waiting up to half a minute for a verdict. */
     async settled(digest: string) {
       const authorization = await auditor.authorization(digest)
       if (!authorization) throw new MupibError('not_found', `no payment ${digest} was presented here`)
-      return toldJson(auditor, authorization)
+      return withFormerNames(toldJson(auditor, authorization))
     },
     /** Returns the newest payments in brief, after the answer with this `next`. */
     purchases: async (since: number) => plain(newestPurchases(auditor, since)),
@@ -130,7 +131,7 @@ export async function auditorOperations(auditor: Auditor) {
     /** Returns a payment as stored, for a dispute. */
     payload: async (digest: string) => presentedMaterial(intake.kept(checkDigest(digest))),
     proof: (serial: string, payload?: string) => tokenProof(auditor, serial, payload),
-    status: async () => plain({ ...auditor.status(), bank: context.home.own.bank }),
+    status: async () => plain({ ...withFormerNames(auditor.status()), bank: context.home.own.bank }),
   }
 }
 

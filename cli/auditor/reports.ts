@@ -6,6 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { proofToJson } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
+import { withWorstCase } from '../compat/http.ts'
 import type { Json } from '../shared/output.ts'
 import { serialText } from '../shared/serial.ts'
 import type { Auditor } from './auditor.ts'
@@ -65,7 +66,7 @@ function exposureOf({ queue, block, blockSize, limit }: QueueState) {
   const inFlight = block ? (block.pending ? block.payments.slice(0, -1) : block.payments) : []
   const delivered = [...inFlight, ...queue]
   const below = { tokens: blockSize, amount: limitAt(limit, blockSize) }
-  return { tokens: tokensOf(delivered), amount: totalOf(worthOfAll(delivered)), below }
+  return withWorstCase({ tokens: tokensOf(delivered), amount: totalOf(worthOfAll(delivered)), below })
 }
 
 const zeroSums = { paid: 0n, margin: 0n, received: 0n, covered: 0n, risk: 0n, grossLoss: 0n }

@@ -309,6 +309,12 @@ export class AccountStore implements BooksView {
     return row && decodeRedemption(record, row)
   }
 
+  /** Returns redemptions by their token block's digest, at most `limit`. */
+  redemptions(limit: number): Promise<Redemption[]> {
+    const range = { ...actorRange(actorPrefixes.redemption), limit }
+    return listRows(this.#database, range, (key, row) => decodeRedemption(toHex(key.subarray(1)), row))
+  }
+
   putRedemption({ record, auditor, user, number, tokens, amount, time }: Redemption): WriteOp {
     const value = new Writer(100).digest(auditor).digest(user).u64(number).u32(tokens).u64(amount).u64(time).finish()
     return put(actorKey(actorPrefixes.redemption, record), value)

@@ -3,7 +3,9 @@ import { openLevelDatabase } from '../../node/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Amount } from '../../proto/money.ts'
+import { formerLists } from '../compat/books.ts'
 import { MemberBook } from '../shared/member-book.ts'
+import type { Json } from '../shared/output.ts'
 import { type Account, partyRoles } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import { bookCash, type CashOrder } from './cash.ts'
@@ -72,6 +74,11 @@ export class Books {
   /** Returns the books, checked against their journal. */
   books(): Promise<BooksReport> {
     return reportBooks(this.#context)
+  }
+
+  /** Returns the lists that the books of release 4c72fac had, as of an entry. */
+  formerLists(lastEntry: number): Promise<Json> {
+    return formerLists(this.#context.accounts, lastEntry)
   }
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { toHex } from '../../proto/bytes.ts'
 import { proofToJson, type VerdictProof } from '../../proto/proof.ts'
 import { isoTime } from '../../proto/time.ts'
+import { withFormerNames } from '../compat/http.ts'
 import { csv } from '../shared/csv.ts'
 import type { Json, Plain } from '../shared/output.ts'
 import { groupToJson } from '../shared/payment.ts'
@@ -100,7 +101,7 @@ export const handedOutToJson = ({ publication, tokens, proof }: HandedOut) => ({
 
 export const reputationToJson = ({ findings, ...rest }: Reputation): Json => ({
   ...rest,
-  findings: findings.map(({ time, ...finding }) => ({ ...finding, time: isoTime(time) })),
+  findings: findings.map(({ time, ...finding }) => withFormerNames({ ...finding, time: isoTime(time) })),
 })
 
 /** Formats a return with its verdicts and the holder's new balance. */

@@ -4,6 +4,7 @@ import { parseCertificate } from '../../proto/certificates.ts'
 import { sha256Hex } from '../../proto/hash.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { isoTime } from '../../proto/time.ts'
+import { withFormerNames } from '../compat/http.ts'
 import { identityOf, runningService } from '../shared/actor-home.ts'
 import { ownService, wholeStoreMs } from '../shared/http.ts'
 import { CertificateChecks, certificateBytes } from '../shared/identity.ts'
@@ -60,7 +61,10 @@ export function booksOperations(bank: Books) {
     /** Returns a page for `wholeStatement`. */
     statement: async (account: string, after: number) =>
       statementToJson(bank.account(account), await bank.statement(account, after)),
-    books: async () => plain(booksToJson(await bank.books())),
+    async books() {
+      const books = withFormerNames(booksToJson(await bank.books()))
+      return plain({ ...books, ...(await bank.formerLists(books.entries)) })
+    },
   }
 }
 

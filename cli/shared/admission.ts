@@ -8,6 +8,7 @@ import { bytesEqual } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Role } from '../../proto/records.ts'
+import { refuseFormerRoute, refuseFormerSignature } from '../compat/http.ts'
 import { parseBounded } from './bounded-json.ts'
 import { BudgetQueue } from './fair-queue.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
@@ -274,7 +275,11 @@ export class Admission {
     const { method, url: path, headers, routeOptions } = request
     const { config, bodyLimit = 0 } = routeOptions
     const access = config.access ?? ['self']
-    if (request.is404) throw new MupibError('not_found', `no ${method} ${path} here`)
+    if (request.is404) {
+      refuseFormerRoute(request)
+      throw new MupibError('not_found', `no ${method} ${path} here`)
+    }
+    refuseFormerSignature(request)
     if (access === 'anyone' && !isSigned(headers)) {
       if (bytes > 0) throw new MupibError('bad_signature', 'a request with a body is signed')
       return undefined

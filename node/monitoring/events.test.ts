@@ -22,5 +22,5 @@ test('a view that timed out names silent validators, unless this node held the p
     eventOf({ type: 'report', event: { ...timedOut, held } }, nameOf)?.event
   expect(fieldsOf(undefined)).toEqual({ type: 'view_timed_out', view: 7, leader: 'v4', silent: ['v2', 'v3'] })
   const held = 'its time is 2.6 s ahead of this clock'
-  expect(fieldsOf(held)).toEqual({ type: 'view_timed_out', view: 7, leader: 'v4', held })
+  expect(fieldsOf(held)).toEqual({ type: 'view_timed_out', view: 7, leader: 'v4', held, silent: [] })
 })

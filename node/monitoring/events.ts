@@ -83,7 +83,7 @@ export function eventOf(effect: Effect, nameOf: (validator: number) => string): 
   switch (event.type) {
     case 'timedOut': {
       // Nobody else is to blame if this node held the proposal back itself.
-      const cause = event.held ? { held: event.held } : { silent: event.silent.map(nameOf) }
+      const cause = event.held ? { held: event.held, silent: [] } : { silent: event.silent.map(nameOf) }
       const fields = { type: 'view_timed_out', view: event.view, leader: nameOf(event.leader), ...cause }
       return logEvent('info', 'view timed out', fields)
     }

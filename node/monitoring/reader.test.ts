@@ -42,6 +42,7 @@ it('shows who consumed a token, and refuses names that are none', async () => {
     state: 'consumed',
     consumed: { record: block.digest, by: 'auditor', height, transaction: 0 },
   })
+  expect(await net.get(0, `/records/${block.digest}`)).toMatchObject({ payments: [{ record: block.digest }] })
   const pages = ['/tokens/bank', '/records/ab', '/tokens/auditor-1-0']
   const replies = await Promise.all(pages.map(page => fetch(`${net.validator(0).http}${page}`)))
   expect(replies.map(({ status }) => status)).toEqual([400, 400, 404])

@@ -88,7 +88,7 @@ function showRecord(executor: Executor, chain: ChainStore, digest: string): Reco
     height: chain.decision(digest)?.height,
     payments: answer.transactionLeaves.map(leaf => {
       const { signature, ...payment } = decodeTransactionVerdict(leaf)
-      return { ...payment, signature: toHex(signature) }
+      return { record: digest, ...payment, signature: toHex(signature) }
     }),
     proof: answerToJson(answer),
   }
