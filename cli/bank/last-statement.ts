@@ -1,6 +1,7 @@
 // `bank last-statement`: what a bank has paid from and into an auditor's account, as a file that outlasts the bank.
 // It takes only the store, because validators no longer answer a bank that has ended.
 import { appendFileSync, renameSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { syncPath } from '../../node/storage/folders.ts'
 import { statementToText } from '../shared/authorization.ts'
 import { removeFile } from '../shared/files.ts'
@@ -51,7 +52,7 @@ export async function writeLastStatement(dir: string, auditor: string, out: stri
     } finally {
       removeFile(draft)
     }
-    syncPath(out)
+    syncPath(dirname(file))
     return { file, rows, hasAccount: account !== undefined }
   })
 }

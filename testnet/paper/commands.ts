@@ -3,10 +3,9 @@
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { InvalidArgumentError, Option } from 'commander'
-import { writeAtomic } from '../../cli/shared/files.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
 import { type Output, pairs, table, toJson } from '../../cli/shared/output.ts'
-import { outputFolder } from '../../cli/shared/output-paths.ts'
+import { outputFolder, writeOutput } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { rounded } from '../../cli/shared/statistics.ts'
 import { limits } from '../../proto/limits.ts'
@@ -134,9 +133,9 @@ async function writeFigures(reports: readonly FigureReport[], dir: string): Prom
   mkdirSync(dir, { recursive: true })
   for (const report of reports) {
     const name = report.figure === 'early' ? 'early' : `figure-${report.figure}`
-    writeAtomic(path.join(dir, `${name}.json`), `${toJson({ ...report, environment: environment() }, 2)}\n`)
-    writeAtomic(path.join(dir, `${name}.csv`), figureCsv(report))
-    writeAtomic(path.join(dir, `${name}.svg`), drawChart(chartOf(report)))
+    writeOutput(path.join(dir, `${name}.json`), `${toJson({ ...report, environment: environment() }, 2)}\n`)
+    writeOutput(path.join(dir, `${name}.csv`), figureCsv(report))
+    writeOutput(path.join(dir, `${name}.svg`), drawChart(chartOf(report)))
   }
 }
 

@@ -3,6 +3,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { writeAtomic } from '../../../cli/shared/files.ts'
+import { writeOutput } from '../../../cli/shared/output-paths.ts'
 import { atMost } from '../../../cli/shared/timers.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { crashPayments } from '../../load/crash/crash-payments.ts'
@@ -214,7 +215,7 @@ export async function* endure(wanted: Wanted, progress: Progress, signal: AbortS
     })
     const result = { part: name, seed, seconds: Math.round((performance.now() - start) / 1000), counts, ...checked }
     results.push(result)
-    writeAtomic(path.join(wanted.out, 'result.json'), `${JSON.stringify({ ...wanted, results }, undefined, 2)}\n`)
+    writeOutput(path.join(wanted.out, 'result.json'), `${JSON.stringify({ ...wanted, results }, undefined, 2)}\n`)
     yield result
     if (result.problems.length > 0) return
   }

@@ -2,9 +2,8 @@
 
 import * as path from 'node:path'
 import { quoted } from '../../../cli/shared/advice.ts'
-import { writeAtomic } from '../../../cli/shared/files.ts'
 import { pairs } from '../../../cli/shared/output.ts'
-import { outputFile } from '../../../cli/shared/output-paths.ts'
+import { outputFile, writeOutput } from '../../../cli/shared/output-paths.ts'
 import type { Command } from '../../../cli/shared/program.ts'
 import { openNetwork } from '../../network/folders.ts'
 import { sum } from '../../shared/lists.ts'
@@ -27,7 +26,7 @@ export function addReportCommand(testnet: Command): void {
       const { manifest, run } = await runningNetwork(network)
       const report = buildReport(manifest, run, `mupib testnet report --dir ${quoted(network.dir)}`, { isByHand: true })
       const page = path.resolve(options.out ?? path.join(network.dir, 'report.html'))
-      writeAtomic(page, reportPage(report))
+      writeOutput(page, reportPage(report))
       const { outcome, reasons, series, verdicts } = report
       const tokens = sum(Object.values(verdicts))
       const blocks = sum(series.blocks)

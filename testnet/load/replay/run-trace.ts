@@ -2,8 +2,9 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import type { EvidenceItem } from '../../../cli/evidence/evidence.ts'
-import { writeAtomic } from '../../../cli/shared/files.ts'
 import { toJson } from '../../../cli/shared/output.ts'
+import { writeOutput } from '../../../cli/shared/output-paths.ts'
+import { genesisKind } from '../../../cli/shared/vital-files.ts'
 import type { VerifiedFile } from '../../../cli/verify/verify.ts'
 import type { Progress } from '../../network/network.ts'
 import { environment } from '../../shared/environment.ts'
@@ -13,15 +14,9 @@ import { type AuditorAnswer, blocksAt, type Market, reconcile } from '../market.
 import type { Customer } from '../shop.ts'
 import type { Purchase } from '../trace/trace.ts'
 import { outcomesCsv } from './outcomes.ts'
+import { genesisFileIn, hasGenesis, proofFileIn } from './outputs.ts'
 import { openReplay, replay, trustOf } from './replay.ts'
-import {
-  type DecidedBlock,
-  type ProofCheck,
-  type ReplaySummary,
-  summarize,
-  verdictKinds,
-  verdictNames,
-} from './summary.ts'
+import { type DecidedBlock, type ProofCheck, type ReplaySummary, summarize, verdictKinds } from './summary.ts'
 
 export interface RunTraceOptions {
   readonly speed?: number | undefined
@@ -49,8 +44,8 @@ async function checkProofs(
     const token = tokens.find(candidate => candidate.verdict === verdict)
     if (!token) return []
     const { serial, payload } = token
-    const file = path.join(proofsDir, `${verdict}-${verdictNames[verdict].replaceAll(' ', '-')}.json`)
-    writeAtomic(file, `${toJson(await auditor('GET', `/proofs/${serial}?payload=${payload}`), 2)}\n`)
+    const file = proofFileIn(proofsDir, verdict)
+    writeOutput(file, `${toJson(await auditor('GET', `/proofs/${serial}?payload=${payload}`), 2)}\n`)
     const result = await runProgram(['verify', file, '--genesis', files.genesisFile, '--json'], signal)
     return [{ verdict, serial, file, holds: result.exitCode === 0, statement: statementOf(result) }]
   })
@@ -95,7 +90,7 @@ export async function runTrace(
     progress('end of the day: the auditor sends what is queued, waiting for the last verdicts and the money')
     await network.auditor('POST', '/flush', {})
     const seconds = (performance.now() - start) / 1000
-    if (options.outcomesFile !== undefined) writeAtomic(options.outcomesFile, outcomesCsv(outcomes))
+    if (options.outcomesFile !== undefined) writeOutput(options.outcomesFile, outcomesCsv(outcomes))
     const blocks = (await decidedBlocks(network)).filter(({ digest }) => !blocksBefore.has(digest))
     progress('checking one proof of each verdict kind offline, and the books of bank, auditor, vendors and ledger')
     const [checks, reconciled, { decided }, findings, trustStates] = await Promise.all([
@@ -112,7 +107,8 @@ export async function runTrace(
       environment: environment(),
     }
     if (options.proofsDir === undefined) return { ...summary, proofs: checks.map(({ file: _, ...check }) => check) }
-    fs.copyFileSync(files.genesisFile, path.join(proofsDir, 'genesis.json'))
+    if (!hasGenesis(proofsDir, files.genesisFile))
+      writeOutput(genesisFileIn(proofsDir), fs.readFileSync(files.genesisFile), genesisKind)
     return { ...summary, proofs: checks, proofsDir: path.resolve(proofsDir) }
   } finally {
     await closeAll(customers)

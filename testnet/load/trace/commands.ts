@@ -2,8 +2,7 @@
 
 import * as path from 'node:path'
 import { Option } from 'commander'
-import { writeAtomic } from '../../../cli/shared/files.ts'
-import { outputFile } from '../../../cli/shared/output-paths.ts'
+import { outputFile, writeOutput } from '../../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../../cli/shared/program.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { costsOf, perOption, tokenCounts, upToOne } from '../../paper/options.ts'
@@ -104,7 +103,7 @@ export function addTraceCommand(testnet: Command): void {
           'usage',
           `${made.length} purchases are more than a trace may have (${traceLimits.purchases})`,
         )
-      writeAtomic(options.out, formatTrace(made))
+      writeOutput(options.out, formatTrace(made))
       output.result(
         { file: path.resolve(options.out), model: options.model, seed: options.seed, purchases: made.length },
         result => `${result.purchases} purchases in ${result.file}, seed ${result.seed}`,
