@@ -16,10 +16,12 @@ export function createAmount(value: bigint): Amount {
 
 export const zeroAmount: Amount = createAmount(0n)
 
-/** Parses a decimal string of minor units without sign, point or leading zeros; throws `bad_input`. */
+/** What to tell somebody who has written an amount in another way. */
+export const amountHint = 'amounts are whole minor units, such as cents: write 500 for 5.00'
+
+/** Parses whole minor units without sign, point or leading zeros; throws `bad_input`. */
 export function parseAmount(text: string): Amount {
-  if (!/^(0|[1-9][0-9]{0,18})$/.test(text))
-    throw new MupibError('bad_input', 'not an amount', { hint: 'minor units as a decimal string, such as "1250"' })
+  if (!/^(0|[1-9][0-9]{0,18})$/.test(text)) throw new MupibError('bad_input', 'not an amount', { hint: amountHint })
   return createAmount(BigInt(text))
 }
 

@@ -1,7 +1,8 @@
 // The commands that break the links of a running network by hand and mend them, and set its clocks wrong.
 import { InvalidArgumentError } from 'commander'
+import { signedMs, timeIn } from '../cli/shared/durations.ts'
 import { pairs } from '../cli/shared/output.ts'
-import { type Command, wholeNumber } from '../cli/shared/program.ts'
+import type { Command } from '../cli/shared/program.ts'
 import { MupibError } from '../proto/errors.ts'
 import { setClock } from './network/clock/clock.ts'
 import { actorNamed, type NetworkFiles, openNetwork } from './network/folders.ts'
@@ -72,13 +73,13 @@ interface DelayOptions {
 
 function addDelay(testnet: Command): void {
   testnet
-    .command('delay <ms>')
+    .command('delay')
+    .argument('<ms>', 'milliseconds, or a time with its unit', timeIn('ms', 0, hourMs))
     .description('delay what passes between validators, each way; 0 ends it')
-    .option('--jitter <ms>', 'how far that varies, up and down', wholeNumber(0, hourMs), 0)
+    .option('--jitter <ms>', 'how far that varies, up and down', timeIn('ms', 0, hourMs), 0)
     .option('--link <names>', 'only between these two', parseLink)
-    .examples('mupib testnet delay 100', 'mupib testnet delay 250 --jitter 50 --link v1,v2', 'mupib testnet delay 0')
-    .does(async (output, text: string, options: DelayOptions) => {
-      const delayMs = wholeNumber(0, hourMs)(text)
+    .examples('mupib testnet delay 100ms', 'mupib testnet delay 250 --jitter 50 --link v1,v2', 'mupib testnet delay 0')
+    .does(async (output, delayMs: number, options: DelayOptions) => {
       if (options.jitter > delayMs)
         throw new MupibError('usage', `a jitter of ${options.jitter} ms is more than the delay of ${delayMs} ms`)
       const network = openNetwork(output.dir)
@@ -113,11 +114,13 @@ export async function addDelayTo(
   await relay.set(changes)
 }
 
-/** Seconds with a sign, such as +5 or -0.3, in milliseconds. */
+const shiftMsMax = 1e12
+
+/** Parses seconds with a sign, or a time with sign and unit, to milliseconds. */
 function parseShift(text: string): number {
-  if (!/^[+-]?\d{1,9}(\.\d{1,3})?$/.test(text))
-    throw new InvalidArgumentError('Seconds with a sign, such as +5 or -0.3; +0 sets it right.')
-  return Math.round(Number(text) * 1_000)
+  const shiftMs = signedMs(text, 's')
+  if (Math.abs(shiftMs) < shiftMsMax) return shiftMs
+  throw new InvalidArgumentError('Seconds with a sign, or a time such as -5s or +300ms; +0 sets it right.')
 }
 
 function addClock(testnet: Command): void {
@@ -125,8 +128,8 @@ function addClock(testnet: Command): void {
     .command('clock')
     .description("set a process's clock so many seconds before or after this machine's; +0 sets it right")
     .argument('<name>', 'a validator, the bank, an auditor or a vendor')
-    .argument('<seconds>', 'with sign, such as +5 or -0.3', parseShift)
-    .examples('mupib testnet clock v1 +5', 'mupib testnet clock bank -0.3', 'mupib testnet clock v1 +0')
+    .argument('<seconds>', 'with sign, such as +5 or -0.3, or with a unit, such as -300ms', parseShift)
+    .examples('mupib testnet clock v1 +5s', 'mupib testnet clock bank -0.3', 'mupib testnet clock v1 +0')
     .does(async (output, name: string, offsetMs: number) => {
       const actor = actorNamed(openNetwork(output.dir), name)
       setClock(actor, { offsetMs })

@@ -12,6 +12,7 @@ import type { Digest } from '../../proto/hash.ts'
 import { issueCertificate, renewCertificate } from '../../proto/issuing.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
+import { amountHint } from '../../proto/money.ts'
 import { isName, type Role } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
 import { readCertificateFile } from '../shared/actor-home.ts'
@@ -159,7 +160,7 @@ function readTokenValue(role: 'bank' | 'auditor', value: string | undefined): bi
   }
   if (value === undefined || !/^[1-9][0-9]{0,18}$/.test(value) || BigInt(value) > limits.amount)
     throw new MupibError('usage', 'a new bank needs --token-value, in minor units', {
-      hint: 'for example --token-value 1',
+      hint: amountHint,
     })
   return BigInt(value)
 }

@@ -1,9 +1,10 @@
 // The commands `authority …`: certificates and membership.
 
 import { Option } from 'commander'
+import { timeIn } from '../shared/durations.ts'
 import { type Output, pairs } from '../shared/output.ts'
-import { outputFolder } from '../shared/output-paths.ts'
-import { type Command, wholeNumber } from '../shared/program.ts'
+import { followLinks, outputFolder } from '../shared/output-paths.ts'
+import type { Command } from '../shared/program.ts'
 import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from './authority.ts'
 
 const authorityModule = () => import('./authority.ts')
@@ -21,7 +22,7 @@ function placed(command: Command): Command {
   return command
     .option('--genesis <file>', "genesis file (default: in the authority's folder, or above it)")
     .option('--peers <file>', "the validators' addresses (default: beside genesis)")
-    .option('--timeout <seconds>', 'how long to wait for the ledger', wholeNumber(1, 86_400), 60)
+    .option('--timeout <seconds>', 'how long to wait for the ledger', timeIn('s', 1, 86_400), 60)
 }
 
 const placeOf = (output: Output, { genesis, peers }: PlaceOptions) => ({
@@ -85,11 +86,11 @@ function addMembership(authority: Command): void {
 }
 
 function addCertificates(authority: Command): void {
-  const days = (text: string): number => wholeNumber(1, 36_500)(text)
+  const days = timeIn('d', 1, 36_500)
   placed(authority.command('renew <name>'))
     .description('issue a bank or an auditor a new certificate for its key, and put it on the ledger')
     .option('--days <n>', 'how long it is valid', days, 730)
-    .option('--out <file>', "where the certificate goes (default: the authority's folder)")
+    .option('--out <file>', "where the certificate goes (default: the authority's folder)", followLinks)
     .examples('mupib authority renew bank --out .mupib/bank/certificate.pem')
     .does(async (output, name: string, options: PlaceOptions & RenewOptions) => {
       const { renew } = await authorityModule()

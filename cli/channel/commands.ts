@@ -9,6 +9,7 @@ import type { ChannelStatus } from '../../proto/verdict.ts'
 import { durationMs, ratePerSecond } from '../shared/durations.ts'
 import { exitCodes } from '../shared/errors.ts'
 import { type Output, pairs, printableLine, short, table } from '../shared/output.ts'
+import { outputFile } from '../shared/output-paths.ts'
 import { type Command, wholeNumber } from '../shared/program.ts'
 import { channelLimits } from './limits.ts'
 import type { VendorChannelJson } from './operations.ts'
@@ -65,6 +66,7 @@ function addOpen(channel: Command): void {
     )
     .option('--window <time>', 'how long the vendor may answer a close (default: what it asks)', durationMs)
     .option('--channel <channel>', 'go on with one whose opening was interrupted')
+    .formerOption('--session <channel>', 'channel')
     .examples(
       'mupib channel open --vendor kiosk --payments 10000 --user alice',
       'mupib channel open --vendor kiosk --payments 600 --unit 2 --expires 2h --window 30m --user alice',
@@ -115,7 +117,7 @@ function addPay(channel: Command): void {
     .option('--for <time>', 'how long, such as 60s', durationMs)
     .option('--count <n>', 'how many payments', wholeNumber(1, limits.channelPayments))
     .option('--ahead <n>', 'units paid before they came: what is at risk', wholeNumber(1, channelLimits.ahead), 1)
-    .option('--out <file>', 'write the pieces of a file that the vendor sells there')
+    .option('--out <file>', 'write the pieces of a file that the vendor sells there', outputFile)
     .examples(
       'mupib channel pay --rate 100/s --for 60s --user alice',
       'mupib channel pay 5d1e --count 500 --ahead 16 --out film.mp4 --user alice',

@@ -228,9 +228,9 @@ describe('a channel of a wallet', () => {
     const pair = await Pair.start()
     const { dir } = pair.world.net
     const written = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
-    const run = async (line: string): Promise<string> => {
+    const run = async (line: string, format = '--no-json'): Promise<string> => {
       const args = line.split(' ')
-      await (await createProgram(args[0]!)).parseAsync([...args, '--dir', dir, '--no-json', '--quiet'], {
+      await (await createProgram(args[0]!)).parseAsync([...args, '--dir', dir, format, '--quiet'], {
         from: 'user',
       })
       return String(written.mock.lastCall![0])
@@ -260,6 +260,9 @@ describe('a channel of a wallet', () => {
     expect(await run('channel close --user alice')).toBe(
       'settled after 2 payments (vendor): 4 to the vendor, 14 back\n',
     )
+    // the names that the first release printed
+    const [shown] = JSON.parse(await run('channel show --user alice', '--json'))
+    expect(shown).toMatchObject({ session: shown.channel, standing: { session: shown.channel, paid: '4' } })
   })
 
   it('is charged to its client for the work that offer, opening and claim cause', async () => {

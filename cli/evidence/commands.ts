@@ -1,4 +1,5 @@
 // The commands `evidence …`: proofs of misconduct as portable files.
+import { Option } from 'commander'
 import { pairs, short, table, toJson } from '../shared/output.ts'
 import { newFile } from '../shared/output-paths.ts'
 import type { Command } from '../shared/program.ts'
@@ -73,6 +74,9 @@ function addMake(evidence: Command, genesis: readonly [string, string]): void {
     .option('--proof <file>', 'a proof, as "mupib token proof" writes it')
     .option('--authorization <file>', 'an authorization {content, signature}, or a sale or wallet entries that hold it')
     .option('--other-authorization <file>', 'an authorization that contradicts it')
+    .formerOption('--ruling <file>', 'authorization')
+    .formerOption('--other-ruling <file>', 'otherAuthorization')
+    .addOption(new Option('--payment <file>').hideHelp())
     .option('--presentation <file>', 'a presentation {content, signature}, or a sale or kept payment that holds it')
     .option('--other <file>', 'another presentation of the same payment')
     .option(

@@ -14,7 +14,7 @@ import { decodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { readCertificateFile } from '../shared/actor-home.ts'
 import { readJson, writeAtomic } from '../shared/files.ts'
 import { toJson } from '../shared/output.ts'
-import type { Claim, VerifiedEvidence } from './claims.ts'
+import type { Claim } from './claims.ts'
 import { parseEvidence } from './evidence-file.ts'
 import { statementsIn, vendorCertificateIn } from './material.ts'
 import { createFinding, verifyEvidence } from './verify.ts'
@@ -47,10 +47,17 @@ const layouts = {
 
 type MadeKind = keyof typeof layouts
 
+/** The names that an earlier release had for two of the kinds. */
+const formerKinds = new Map<string, MadeKind>([
+  ['broken_ruling', 'broken_authorization'],
+  ['unshown_payload', 'forgery'],
+])
+
 /** The evidence that was written. */
 export interface MadeEvidence {
   readonly id: Digest
-  readonly kind: VerifiedEvidence['kind']
+  /** By the name that was asked for. */
+  readonly kind: string
   readonly guilty: string
   readonly proved: string
   readonly file: string
@@ -60,6 +67,14 @@ const optionOf = (name: InputName): string => `--${name.replace(/[A-Z]/g, letter
 
 /** Returns the kind, if exactly the files that it needs are given. */
 function checkInputs(kind: string, inputs: Inputs): MadeKind {
+  if (kind === 'shown_payload')
+    throw new MupibError(
+      'bad_input',
+      'shown_payload is gone: an auditor no longer has to answer by showing a payment',
+      {
+        hint: "a verdict's proof holds the holder's signature, so it clears an honest auditor by itself: mupib verify PROOF",
+      },
+    )
   if (!Object.hasOwn(layouts, kind))
     throw new MupibError('bad_input', `"${kind}" is no kind that is made of files`, {
       hint: `one of ${Object.keys(layouts).join(', ')}`,
@@ -173,7 +188,7 @@ function claimOf(kind: MadeKind, inputs: Inputs, network: Digest): Claim {
  * `bad_proof` if they do not prove it.
  */
 export function makeEvidence(kind: string, inputs: Inputs, genesisFile: string, out: string): MadeEvidence {
-  const made = checkInputs(kind, inputs)
+  const made = checkInputs(formerKinds.get(kind) ?? kind, inputs)
   const genesis: Genesis = readGenesis(genesisFile)
   const claim = claimOf(made, inputs, genesisHash(genesis))
   const beside = made === 'double_selling' ? vendorCertificatesIn([inputs.presentation!, inputs.other!]) : []
@@ -182,5 +197,5 @@ export function makeEvidence(kind: string, inputs: Inputs, genesisFile: string, 
   // parsed again, as everybody else will read it
   const { guilty, statement } = verifyEvidence(parseEvidence(json), genesis)
   writeAtomic(out, `${toJson(JSON.parse(json), 2)}\n`)
-  return { id, kind: made, guilty: `${guilty.role} ${guilty.name}`, proved: statement, file: out }
+  return { id, kind, guilty: `${guilty.role} ${guilty.name}`, proved: statement, file: out }
 }

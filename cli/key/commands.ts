@@ -7,6 +7,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
+import { amountHint } from '../../proto/money.ts'
 import { isName } from '../../proto/records.ts'
 import { createKeyFile, writeAtomic } from '../shared/files.ts'
 import { pairs } from '../shared/output.ts'
@@ -28,7 +29,7 @@ function tokenValueOf({ role, tokenValue }: KeyOptions): bigint {
   }
   const value = /^[1-9][0-9]{0,18}$/.test(tokenValue ?? '1') ? BigInt(tokenValue ?? '1') : 0n
   if (value === 0n || value > limits.amount)
-    throw new MupibError('usage', `"${tokenValue}" is no token value`, { hint: 'a whole number of minor units' })
+    throw new MupibError('usage', `"${tokenValue}" is no token value`, { hint: amountHint })
   return value
 }
 

@@ -11,7 +11,7 @@ interface Words {
 /** Collects what may follow each command, and in `valued` the options that take a value. */
 function collect(command: Command, path: readonly string[], out: Words[], valued: Set<string>): void {
   const flags: string[] = []
-  for (const { long, short, required, optional } of command.options) {
+  for (const { long, short, required, optional } of command.options.filter(({ hidden }) => !hidden)) {
     if (long) flags.push(long)
     for (const flag of [long, short]) if (flag && (required || optional)) valued.add(flag)
   }

@@ -57,7 +57,7 @@ export class FieldReader {
   amount(name: string, max: bigint): bigint {
     const value = this.raw(name)
     if (typeof value === 'string' && /^(0|[1-9][0-9]{0,18})$/.test(value) && BigInt(value) <= max) return BigInt(value)
-    return this.fail(name, 'an amount in minor units as a decimal string')
+    return this.fail(name, 'whole minor units in quotes, such as "500" for 5.00')
   }
 
   /** Reads lower-case hex of this many bytes. */

@@ -1,9 +1,24 @@
 // Helpers for defining commands: examples in the help, actions with their output, numbers as arguments.
+import { homedir } from 'node:os'
 import * as commander from 'commander'
 import { MupibError } from '../../proto/errors.ts'
 import { printableJson } from '../../proto/json.ts'
+import { withFormerFields } from '../compat/printed-fields.ts'
 import { completeAdvice } from './advice.ts'
 import { type CommonOptions, defaultDir, type Output, printable, toJson } from './output.ts'
+
+/** Expands `~`, which a shell leaves alone in quotes and in `--out=~/keys`. */
+const expandHome = (text: string): string => (/^~(\/|$)/.test(text) ? homedir() + text.slice(1) : text)
+
+/** Makes an option or argument expand `~` before its own parser sees the value. */
+function expandingHome(parameter: commander.Option | commander.Argument): void {
+  const append = (text: string, before: string[] = []): string[] => [...before, text]
+  const parse = parameter.parseArg ?? (parameter.variadic ? append : (text: string) => text)
+  parameter.argParser<unknown>((text, before) => parse(expandHome(text), before as never))
+}
+
+/** The flags of an option whose value is a path. */
+const pathFlags = /[<[](file|dir|folder|path)s?(\.\.\.)?[>\]]$/
 
 /** Commander's command, with what every one of ours has. */
 export class Command extends commander.Command {
@@ -12,6 +27,32 @@ export class Command extends commander.Command {
 
   override createCommand(name?: string): Command {
     return new Command(name)
+  }
+
+  override addOption(option: commander.Option): this {
+    if (pathFlags.test(option.flags)) expandingHome(option)
+    return super.addOption(option)
+  }
+
+  /** An argument that begins with `~/` is a path: names, numbers and digests cannot begin so. */
+  override addArgument(argument: commander.Argument): this {
+    expandingHome(argument)
+    return super.addArgument(argument)
+  }
+
+  /** Takes a negative quantity, such as -5s, for an argument. Commander does so only for a bare number. */
+  override parseOptions(args: string[]): commander.ParseOptionsResult {
+    const { operands, unknown } = super.parseOptions(args)
+    if (this.commands.length > 0 || unknown.some(arg => /^-(?!\.?\d)/.test(arg))) return { operands, unknown }
+    return { operands: [...operands, ...unknown], unknown: [] }
+  }
+
+  /** Accepts the flag that an earlier release had for the option whose value is `current`. Help and completion do not show it. */
+  formerOption(flags: string, current: string): this {
+    const former = new commander.Option(flags).hideHelp()
+    // commander stores a value under this name
+    former.attributeName = () => current
+    return this.addOption(former)
   }
 
   /** Adds examples to the help. */
@@ -50,7 +91,9 @@ export function outputOf(command: Command): Output {
     yes,
     advise,
     result(value, text) {
-      const shown = json ? printableJson(toJson(value)) : printable(advise(text(value)))
+      const shown = json
+        ? printableJson(toJson(withFormerFields(groupOf(command), value)))
+        : printable(advise(text(value)))
       if (shown !== '') process.stdout.write(shown.endsWith('\n') ? shown : `${shown}\n`)
     },
     item(value, text) {

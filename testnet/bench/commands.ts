@@ -3,10 +3,10 @@
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { Option } from 'commander'
-import { writeAtomic } from '../../cli/shared/files.ts'
+import { timeIn } from '../../cli/shared/durations.ts'
 import { interruptible } from '../../cli/shared/interrupt.ts'
 import { type Output, toJson } from '../../cli/shared/output.ts'
-import { outputFolder } from '../../cli/shared/output-paths.ts'
+import { outputFolder, writeOutput } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { environment, environmentText } from '../shared/environment.ts'
@@ -19,10 +19,10 @@ interface GivenOptions extends BenchOptions {
 }
 
 const secondsOption = (): Option =>
-  new Option('--seconds <n>', 'how long each one measures').argParser(wholeNumber(1, 3_600)).default(30)
+  new Option('--seconds <n>', 'how long each one measures').argParser(timeIn('s', 1, 3_600)).default(30)
 
 const warmUpOption = (): Option =>
-  new Option('--warm-up <n>', 'seconds of load before it counts').argParser(wholeNumber(0, 600)).default(15)
+  new Option('--warm-up <n>', 'seconds of load before it counts').argParser(timeIn('s', 0, 600)).default(15)
 
 const outOption = (): Option =>
   new Option(
@@ -80,10 +80,10 @@ async function runAndReport(name: string | undefined, options: GivenOptions, out
   const report = { environment: environment(), rows }
   if (options.out !== undefined) {
     mkdirSync(options.out, { recursive: true })
-    writeAtomic(path.join(options.out, 'bench.json'), `${toJson(report, 2)}\n`)
-    writeAtomic(path.join(options.out, 'bench.csv'), benchCsv(rows))
+    writeOutput(path.join(options.out, 'bench.json'), `${toJson(report, 2)}\n`)
+    writeOutput(path.join(options.out, 'bench.csv'), benchCsv(rows))
     const picture = (await import('./picture.ts')).benchPicture(rows, environmentText(report.environment))
-    if (picture) writeAtomic(path.join(options.out, 'bench.svg'), picture)
+    if (picture) writeOutput(path.join(options.out, 'bench.svg'), picture)
   }
   output.result(report, () => `${benchTable(rows)}\n\n${environmentText(report.environment)}`)
 }

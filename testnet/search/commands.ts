@@ -2,6 +2,7 @@
 
 import { availableParallelism } from 'node:os'
 import { InvalidArgumentError, Option } from 'commander'
+import { timeIn } from '../../cli/shared/durations.ts'
 import { outputFile } from '../../cli/shared/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/shared/program.ts'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
@@ -69,7 +70,7 @@ function addSearch(search: Command, of: Search['of'], description: string): Comm
       'what to run (default: 1-1000; no end with --minutes; with --bugs, enough to find them all)',
       parseSeeds,
     )
-    .option('--minutes <n>', 'begin no schedule after that', wholeNumber(1))
+    .option('--minutes <n>', 'begin no schedule after that', timeIn('m', 1, 525_600))
     .option('--keep-going', 'go on after a failure, and list all of them')
     .option('--trace', 'of a single schedule: print what happens, line by line')
     .option('--bug <name>', 'plant a bug; the search succeeds if it is found')
@@ -77,6 +78,8 @@ function addSearch(search: Command, of: Search['of'], description: string): Comm
     .option('--jobs <n>', 'processes', wholeNumber(1, 256), availableParallelism())
     .hook('preAction', command => checkOptions(command.opts(), name => command.getOptionValueSource(name) === 'cli'))
     .does(async (output, options: SearchOptions) => {
+      // commander does not parse the default of --out
+      if (options.shrink) outputFile(options.out!)
       const { runSearch } = await import('./run.ts')
       process.exitCode = await runSearch(of, options, output)
     })
