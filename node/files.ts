@@ -38,10 +38,34 @@ export function readToEnd(handle: number, file: string, bytesMax: number, code: 
   throw new MupibError(code, `${file} has more than the ${bytesMax} bytes that are allowed`)
 }
 
-/** Turns an error of JSON.parse into one that names the file, and the line if the parser gave a position. */
-export function notJson(error: Error, text: string, file: string, code: ErrorCode): MupibError {
-  const [, cause, position] = /^(.*?)(?: in JSON)? at position (\d+)/.exec(error.message) ?? []
-  if (cause === undefined) return new MupibError(code, `${file} is not JSON: ${error.message}`)
-  const line = 1 + lineBreaksIn(text.slice(0, Number(position)))
+/** Longest text in which an unexpected token is searched for, which takes some twenty parses. */
+const searchedCharsMax = 4 * 1024 * 1024
+
+/** JSON.parse gives no position for an unexpected token. It is the end of the shortest prefix that has this error. */
+function positionOfUnexpected(text: string): number {
+  let [good, bad] = [0, text.length]
+  while (bad - good > 1) {
+    const middle = Math.floor((good + bad) / 2)
+    try {
+      JSON.parse(text.slice(0, middle))
+      good = middle
+    } catch (error) {
+      if ((error as Error).message.startsWith('Unexpected token')) bad = middle
+      else good = middle
+    }
+  }
+  return good
+}
+
+/** Turns an error of JSON.parse into one with file, line and cause. It quotes no text, which may be part of a key. */
+export function notJson({ message }: Error, text: string, file: string, code: ErrorCode): MupibError {
+  const cause = message
+    .replace(/(?: in JSON)? at position \d+.*|, (?:\.\.\.)?".*is not valid JSON$/s, '')
+    .replace(/\s/g, ' ')
+  let position = Number(/ at position (\d+)/.exec(message)?.[1])
+  if (message.startsWith('Unexpected end')) position = text.trimEnd().length
+  if (message.startsWith('Unexpected token') && text.length <= searchedCharsMax) position = positionOfUnexpected(text)
+  if (Number.isNaN(position)) return new MupibError(code, `${file} is not JSON: ${cause}`)
+  const line = 1 + lineBreaksIn(text.slice(0, position))
   return new MupibError(code, `${file} is not JSON: line ${line}: ${cause}`, { line })
 }

@@ -57,10 +57,13 @@ describe.each<[string, string, (file: string) => unknown]>([
   })
 })
 
-it('names the line of an error in JSON', () => {
-  saved('{\r\n"a": 1,\r\n}')
-  expect(() => readJson(file, 'bad_config')).toThrow(`${file} is not JSON: line 3: `)
-  expect(() => readPeers(file)).toThrow(`${file} is not JSON: line 3: `)
+it.each([
+  ['{\r\n"a": 1,\r\n}', /is not JSON: line 3: Expected double-quoted property name$/],
+  ['{\n"a": "long enough to be cut",\n"b": NaN,\n"c": "long enough to be cut"}', /line 3: Unexpected token 'N'$/],
+  ['{\n"a":\n', /is not JSON: line 2: Unexpected end/],
+])('names the line of the error in %j', (text, message) => {
+  expect(() => readJson(saved(text), 'bad_config')).toThrow(message)
+  expect(() => readPeers(file)).toThrow(message)
 })
 
 it('reads a certificate between explanatory text, but does not choose among several', () => {
