@@ -7,7 +7,6 @@ import { statOf } from '../../../cli/shared/files.ts'
 import { interruptible } from '../../../cli/shared/interrupt.ts'
 import { outputFile, outputFolder } from '../../../cli/shared/output-paths.ts'
 import type { Command } from '../../../cli/shared/program.ts'
-import { readTrace } from '../trace/trace.ts'
 
 /** The trace that ships: a day of 20 users at 5 vendors. */
 const shippedTrace: string = fileURLToPath(new URL('../traces/day.csv', import.meta.url))
@@ -35,22 +34,20 @@ export function addReplayCommands(testnet: Command): void {
       '\nUses the running network of --dir, or one that is started for it and stopped again.\n\nExample:\n  mupib testnet run my.csv --proofs ./proofs',
     )
     .does(async (output, trace: string, options: { speed?: number; proofs?: string; outcomes?: string }) => {
-      const purchases = readTrace(trace)
       const { proofs, speed, outcomes } = options
       // the folder of the proofs may be new, and is made before the outcomes are written
       const isWithProofs = outcomes !== undefined && proofs !== undefined && resolve(outcomes, '..') === resolve(proofs)
       if (outcomes !== undefined && (!isWithProofs || statOf(proofs))) outputFile(outcomes)
       const chosen = { speed, proofsDir: proofs, outcomesFile: outcomes, dir: output.dir }
-      const { replayPurchases } = await import('./replay-command.ts')
-      await interruptible(signal => replayPurchases(purchases, chosen, output, signal))
+      const { replayFile } = await import('./replay-command.ts')
+      await interruptible(signal => replayFile(trace, chosen, output, signal))
     })
   testnet
     .command('demo')
     .description('start a network of its own, replay the shipped day of purchases, verify proofs, stop everything')
     .examples('mupib testnet demo')
     .does(async output => {
-      const purchases = readTrace(shippedTrace)
-      const { replayPurchases } = await import('./replay-command.ts')
-      await interruptible(signal => replayPurchases(purchases, {}, output, signal))
+      const { replayFile } = await import('./replay-command.ts')
+      await interruptible(signal => replayFile(shippedTrace, {}, output, signal))
     })
 }

@@ -3,13 +3,13 @@ import { unlessAborted } from '../../../cli/shared/interrupt.ts'
 import type { Output } from '../../../cli/shared/output.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { openNetworkConsole } from '../../console/open.ts'
-import { trustingOf } from '../../network/create.ts'
+import { localTokenValue, trustingOf } from '../../network/create.ts'
 import { type NetworkFiles, networkExists, openNetwork } from '../../network/folders.ts'
 import { onScratchNetwork } from '../../network/network.ts'
 import { listProcesses, processesOf } from '../../network/process-table.ts'
 import { addVendors } from '../../network/vendors.ts'
 import { openMarket } from '../market.ts'
-import type { Purchase } from '../trace/trace.ts'
+import { readTrace } from '../trace/trace.ts'
 import { type RunTraceOptions, runTrace } from './run-trace.ts'
 import { type ReplaySummary, summaryText } from './summary.ts'
 
@@ -40,16 +40,20 @@ function finish(summary: ReplaySummary, output: Output): void {
 }
 
 /**
- * Replays purchases and prints the summary. With `dir`, uses the network that runs there, if any. Throws `bad_proof` and
- * `refused` if proofs or books do not hold, a cheat gets through, or an honest user is not served.
+ * Replays a trace and prints the summary. With `dir`, uses the network that runs there, if any. Throws `bad_input` for
+ * the trace before anything starts. Throws `bad_proof` and `refused` if proofs or books do not hold, a cheat gets
+ * through, or an honest user is not served.
  */
-export async function replayPurchases(
-  purchases: readonly Purchase[],
+export async function replayFile(
+  file: string,
   { dir, ...options }: RunTraceOptions & { readonly dir?: string },
   output: Output,
   signal: AbortSignal,
 ): Promise<void> {
   const progress = (line: string): void => output.progress(line)
+  const running = dir === undefined ? undefined : runningNetwork(dir)
+  const tokenValue = running ? openMarket(running).tokenValue : localTokenValue
+  const purchases = readTrace(file, { tokenValue, note: text => progress(`${file}: ${text}`) })
   const vendors = [...new Set(purchases.map(({ vendor }) => vendor))]
   const trustingVendors = trustingOf(vendors)
   const replayOn = async (network: NetworkFiles): Promise<ReplaySummary> => {
@@ -62,7 +66,6 @@ export async function replayPurchases(
       await close()
     }
   }
-  const running = dir === undefined ? undefined : runningNetwork(dir)
   const summary = running
     ? await replayOn(running)
     : await onScratchNetwork({ vendors, trustingVendors }, progress, signal, ({ files }) => replayOn(files))

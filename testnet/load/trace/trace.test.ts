@@ -37,7 +37,17 @@ describe('parseTrace', () => {
 
   test.each([
     ['time,user,vendor,item\n', 1, /no column "price"/],
-    [`${header},colour\n`, 1, /no column is called "colour"/],
+    ['Sales\n\nTime;User;Vendor;Item;Cost\n', 3, /no column "price"/],
+    [`${header},Price\n`, 1, /"price" stands twice/],
+    [`${header}\n03/02/2026 08:00,anna,news,article,2,\n`, 2, /whether the day or the month comes first/],
+    [`${header}\n2026-03-02 13:00 PM,anna,news,article,2,\n`, 2, /no time/],
+    [`${header}\n2026-03-02 08:00 EST,anna,news,article,2,\n`, 2, /no time/],
+    [`${header}\r\n2026-03-02 08:00,a,b,"two\r\nlines",2,\r\n\r\n2026-03-02 08:00,a,b,"c\r\nd",0,`, 5, /no price/],
+    [`Sales\n${header}\n2026-03-02 08:00,a,b,12" record,2,\n`, 3, /a quote in the middle/],
+    // a decimal comma must not turn 3,50 into 3
+    ['time,user,vendor,item,price,\n2026-03-02 08:00,a,b,c,3,50\n', 2, /6 fields where the header names 5/],
+    ['time,user,vendor,item,price,note\n2026-03-02 08:00,a,b,c,3,50,\n', 2, /7 fields where the header names 6/],
+    [`${header}\n2026-03-02 08:00,a,b,c,3`, 2, /5 fields where the header names 6/],
     [`${header}\n`, 1, /no purchase/],
     [
       `${header}\n2026-03-02T08:00:00Z,anna,news,article,2,honest\nyesterday,anna,news,article,2,honest\n`,
@@ -53,9 +63,8 @@ describe('parseTrace', () => {
     [`${header}\n2026-03-02T08:00:00Z,anna,news,article,2,double-spend:0\n`, 2, /no behaviour/],
     [`${header}\n2026-03-02T08:00:00Z,anna,news,article,2,double-spend:1:2\n`, 2, /no behaviour/],
     [`${header}\n2026-03-02T08:00:00Z,anna,news,,2,honest\n`, 2, /no name or too long/],
-    [`${header}\n2026-03-02T08:00:00Z,anna,news,article,2,honest,more\n`, 2, /more or fewer fields/],
-    [`${header}\n2026-03-02T08:00:01Z,a,b,c,2,\n2026-03-02T08:00:00Z,a,b,c,2,\n`, 3, /earlier than the line before/],
-    [`${header}\n2026-03-02T08:00:00Z,anna,news,"article,2,honest\n`, 2, /./],
+    [`${header}\n2026-03-02T08:00:00Z,anna,news,article,2,honest,more\n`, 2, /7 fields where the header names 6/],
+    [`${header}\n2026-03-02T08:00:00Z,anna,news,"article,2,honest\n`, 2, /never closed/],
     [`${header}\n2026-02-30T08:00:00Z,anna,news,article,2,honest\n`, 2, /no time/],
     [`${header}\n2026-03-02T08:00:00Z,anna,bank,article,2,honest\n`, 2, /no vendor can be called "bank"/],
   ])('refuses %j with line %i and a hint', (text, line, message) => {
@@ -79,9 +88,54 @@ describe('parseTrace', () => {
     const written = [
       `${header}\r\n2026-03-02T08:00:00.123Z,anna,news,tea; milk,2,\n,,,,,\r\n`,
       `${header}\n2026-03-02T08:00:00.123456Z,anna,news,tea; milk,2,\n`,
-      `\ufeff${header}\n2026-03-02T08:00:00.123Z,anna,news,"tea; milk",2,`.replaceAll(',', ';'),
+      ...[';', '\t', '|'].map(mark =>
+        `\n${header}\n2026-03-02T08:00:00.123Z,anna,news,"tea; milk",2,\n,,,,,`.replaceAll(',', mark),
+      ),
+      `sep=,\r"Sales; March\r\r Time ,USER,"Vendor ",Item,Price,Behavior\r2026-03-02T08:00:00.123Z,anna,news,tea; milk,2,Honest`,
+      `${header},\n2026-03-02T08:00:00.123Z,anna,news,tea; milk,2,,\n`,
+      `${header}\n2026-03-02T08:00:00.123Z,anna,news,tea; milk,2,,\n`,
+      `,${header}\n0,2026-03-02T08:00:00.123Z,anna,news,tea; milk,2,\n`,
+      ...[
+        '2026-03-02 03:00:00.123 -0500',
+        '2026-03-02 09:00:00.123+01',
+        '2026/3/2 8:00:00.123 UTC',
+        '"02.03.2026 08:00:00,123"',
+        '2026-03-02 1:30:00.123 pm +05:30',
+      ].map(time => `${header}\n${time},anna,news,tea; milk,2,\n`),
     ]
     for (const text of written) expect(parseTrace(text)).toEqual([plain])
+  })
+
+  test('ignores other columns and sorts by time, and says each once', () => {
+    const rows = ['08:00,a,b,first', '08:01,a,b,second', '08:01,a,b,third', '08:02,a,b,fourth']
+    for (const order of [
+      [3, 2, 1, 0],
+      [1, 3, 0, 2],
+    ]) {
+      const lines = order.map(at => `${at},2026-03-02 ${rows[at]},2,red\n`).join('')
+      const notes: string[] = []
+      const purchases = parseTrace(`ID,time,user,vendor,item,price,colour\n${lines}`, {
+        note: text => notes.push(text),
+      })
+      expect(purchases.map(({ item }) => item)).toEqual(['first', 'second', 'third', 'fourth'])
+      expect(notes).toEqual(['ignoring the columns "ID", "colour"', expect.stringContaining('were sorted')])
+    }
+  })
+
+  test('refuses a price that one payment cannot cover', () => {
+    const text = `${header}\n2026-03-02 08:00,a,b,c,2048,\n2026-03-02 08:00,a,b,c,2050,\n`
+    expect(() => parseTrace(text, { tokenValue: 2n })).toThrow('line 3: a price of 2050 is above the limit of 2048')
+    expect(() => parseTrace(text, { tokenValue: 5n })).toThrow('line 2: a price of 2048 cannot be paid')
+  })
+
+  test('refuses a row of too many separators before it holds their cells', () => {
+    expect(refusalOf(`${header}\n${','.repeat(70_000)}`).message).toBe('line 2: a row of more than 65536 bytes')
+  })
+
+  test('counts the rows before it reads any', () => {
+    const full = `${header}\n"a\nb"\n,,\n${'x\n'.repeat(999_999)}`
+    expect(refusalOf(full).message).toMatch(/^line 2: 1 fields/)
+    expect(refusalOf(`${full}x`).message).toBe('line 1000004: more than 1000000 purchases')
   })
 
   test('reads UTF-16 with its mark, and names the line of what is no UTF-8', () => {
@@ -92,7 +146,7 @@ describe('parseTrace', () => {
       writeFileSync(file, `\ufeff${text}`, 'utf16le')
       expect(readTrace(file)).toEqual(parseTrace(text))
       writeFileSync(file, text, 'latin1')
-      expect(() => readTrace(file)).toThrow(/trace\.csv: line 2: a character that is no UTF-8/)
+      expect(() => readTrace(file)).toThrow(/trace\.csv: line 2: a character that is not UTF-8/)
     } finally {
       rmSync(folder, { recursive: true })
     }

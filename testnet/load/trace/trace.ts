@@ -1,11 +1,12 @@
 // A purchase trace: a CSV file with one purchase per line, `time,user,vendor,item,price[,behaviour]`.
-import { readFileSync } from 'node:fs'
-import { CsvError, parse } from 'csv-parse/sync'
-import { toMupibError } from '../../../cli/shared/errors.ts'
+import { csv, textOfCell } from '../../../cli/shared/csv.ts'
+import { readBytes } from '../../../cli/shared/files.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { isName } from '../../../proto/records.ts'
-import { csv } from '../../shared/csv.ts'
+import { asUtf8 } from '../../../proto/text.ts'
+import { type Layout, type Row, readTable, refuse } from './table.ts'
+import { readTime } from './times.ts'
 
 /** What a buyer (or, with `replay`, a vendor) does with the purchase's tokens. */
 export const behaviours = ['honest', 'double-spend', 'altered', 'forged', 'replay'] as const
@@ -26,48 +27,33 @@ export interface Purchase {
   readonly forgeries?: number | undefined
 }
 
-/** Most purchases in a trace, and most bytes of an item's name. */
-export const traceLimits = { purchases: 1_000_000, itemBytes: 128, doubleSpends: 1_000_000 } as const
+/** Most purchases in a trace, most bytes of its file and of an item's name, and the largest K of `double-spend:K`. */
+export const traceLimits = {
+  purchases: 1_000_000,
+  fileBytes: 512 * 1024 * 1024,
+  itemBytes: 128,
+  doubleSpends: 1_000_000,
+} as const
 
-const required = ['time', 'user', 'vendor', 'item', 'price'] as const
-const columns: readonly string[] = [...required, 'behaviour']
+const layout: Layout = {
+  required: ['time', 'user', 'vendor', 'item', 'price'],
+  optional: ['behaviour'],
+  // or the column would be ignored, and every cheat replayed as an honest purchase
+  synonyms: new Map([['behavior', 'behaviour']]),
+  rowsMax: traceLimits.purchases,
+  rowsName: 'purchases',
+}
 
-type Row = Readonly<Record<string, string>>
-
-function refuse(line: number, message: string, hint: string): never {
-  throw new MupibError('bad_input', `line ${line}: ${message}`, { hint, line })
+/** How a trace is going to be used. */
+export interface TraceOptions {
+  /** What a token is worth where the trace is replayed. If given, a price that one payment cannot cover is refused. */
+  readonly tokenValue?: bigint
+  /** Is told once of ignored columns, and once if the purchases had to be sorted. */
+  readonly note?: (text: string) => void
 }
 
 /** Names of a network's own processes: their addresses are found by name, so nobody else may have them. */
 const reserved = /^(bank|relay|authority|auditor(-\d+)?|v\d+)$/
-
-function checkHeader(header: readonly string[]): string[] {
-  for (const name of required)
-    if (!header.includes(name))
-      refuse(1, `there is no column "${name}"`, `the first line must be ${required.join(',')}[,behaviour]`)
-  for (const [index, name] of header.entries()) {
-    if (!columns.includes(name)) refuse(1, `no column is called "${name}"`, `columns are ${columns.join(', ')}`)
-    if (header.indexOf(name) !== index) refuse(1, `the column "${name}" stands twice`, 'remove one of them')
-  }
-  return [...header]
-}
-
-// With a zone it is that instant; without one it is taken as UTC, never as the machine's own zone.
-const timeForm = /^(\d{4}-\d{2}-\d{2})[T ]\d{2}:\d{2}(:\d{2}(\.\d{1,9})?)?(Z|[+-]\d{2}:\d{2})?$/
-
-// Date.parse takes 30 February for 2 March.
-function isDay(text: string): boolean {
-  const time = Date.parse(text)
-  return !Number.isNaN(time) && new Date(time).toISOString().startsWith(text)
-}
-
-/** Milliseconds since 1970; what is finer is cut off. */
-function readTime(text: string, line: number): number {
-  const [, day, , , zone] = timeForm.exec(text) ?? []
-  const time = day !== undefined && isDay(day) ? Date.parse(text.replace(' ', 'T') + (zone ? '' : 'Z')) : Number.NaN
-  if (Number.isNaN(time)) refuse(line, `"${text}" is no time`, 'write times such as 2026-03-02T08:15:00Z')
-  return time
-}
 
 function readName(text: string, column: string, line: number): string {
   if (!isName(text))
@@ -85,16 +71,30 @@ function readName(text: string, column: string, line: number): string {
   return text
 }
 
-function readPrice(text: string, line: number): bigint {
+function readPrice(text: string, line: number, tokenValue: bigint | undefined): bigint {
   const price = /^[0-9]{1,19}$/.test(text) ? BigInt(text) : 0n
   if (price <= 0n || price > limits.amount)
-    refuse(line, `"${text}" is no price`, 'a price is a whole number of minor units, at least 1')
+    refuse(line, `"${text}" is no price`, 'a price is a whole number of minor units, at least 1: 350 for 3.50')
+  if (tokenValue === undefined) return price
+  if (price % tokenValue !== 0n)
+    refuse(
+      line,
+      `a price of ${price} cannot be paid with tokens worth ${tokenValue}`,
+      `write a multiple of ${tokenValue}`,
+    )
+  const priceMax = BigInt(limits.paymentTokens) * tokenValue
+  if (price > priceMax)
+    refuse(
+      line,
+      `a price of ${price} is above the limit of ${priceMax}: a payment holds at most ${limits.paymentTokens} tokens, each worth ${tokenValue}`,
+      'give the prices in a larger unit, or split the purchase',
+    )
   return price
 }
 
 function readBehaviour(text: string, line: number): Pick<Purchase, 'behaviour' | 'doubleSpends'> {
   if (text === '') return { behaviour: 'honest' }
-  const [name, count, ...more] = text.split(':')
+  const [name, count, ...more] = text.toLowerCase().split(':')
   const behaviour = behaviours.find(known => known === name)
   if (!behaviour) refuse(line, `"${text}" is no behaviour`, `behaviours are ${behaviours.join(', ')}`)
   if (count === undefined) return { behaviour }
@@ -109,95 +109,61 @@ function readBehaviour(text: string, line: number): Pick<Purchase, 'behaviour' |
   return { behaviour, doubleSpends }
 }
 
-function readPurchase(row: Row, line: number): Purchase {
-  const item = row.item ?? ''
-  if (item === '' || Buffer.byteLength(item) > traceLimits.itemBytes)
+function readItem(text: string, line: number): string {
+  if (text === '' || Buffer.byteLength(text) > traceLimits.itemBytes)
     refuse(line, 'the item has no name or too long a one', `an item is 1 to ${traceLimits.itemBytes} bytes of text`)
-  return {
-    time: readTime(row.time ?? '', line),
-    user: readName(row.user ?? '', 'user', line),
-    vendor: readName(row.vendor ?? '', 'vendor', line),
-    item,
-    price: readPrice(row.price ?? '', line),
-    ...readBehaviour(row.behaviour ?? '', line),
-  }
+  return text
 }
 
-/** Spreadsheets separate fields by what their language leaves free. */
-function delimiterOf(text: string): string {
-  const header = /^.*/.exec(text)![0]
-  return [',', ';', '\t'].find(delimiter => header.includes(delimiter)) ?? ','
-}
-
-function parseRows(text: string): { record: Row; info: { lines: number } }[] {
-  try {
-    return parse(text, {
-      bom: true,
-      columns: checkHeader,
-      delimiter: delimiterOf(text),
-      info: true,
-      record_delimiter: ['\r\n', '\n', '\r'],
-      skip_empty_lines: true,
-      skip_records_with_empty_values: true,
-      trim: true,
-      max_record_size: 4096,
-    }) as unknown as { record: Row; info: { lines: number } }[]
-  } catch (error) {
-    if (!(error instanceof CsvError)) throw error
-    const line = typeof error.lines === 'number' ? error.lines : 1
-    if (error.code === 'CSV_RECORD_INCONSISTENT_COLUMNS')
-      refuse(line, 'more or fewer fields than the first line names', 'quote a field that holds a comma: "a, b"')
-    return refuse(line, error.message, 'the file must be CSV as RFC 4180 has it')
-  }
-}
-
-const clockHint =
-  'sort the purchases by time; where clocks were set back an hour, write the offset from UTC: 2026-10-25T02:30:00+01:00'
-
-/**
- * Reads a trace. The purchases come in the file's order, which must be that of time.
- * Throws `bad_input` with the line and what would be right.
- */
-export function parseTrace(text: string): Purchase[] {
-  const rows = parseRows(text)
-  if (rows.length === 0) refuse(1, 'there is no purchase', `write ${columns.join(',')} and a line for each purchase`)
-  if (rows.length > traceLimits.purchases)
-    refuse(traceLimits.purchases + 2, 'too many purchases', `a trace holds at most ${traceLimits.purchases}`)
-  let before = Number.NEGATIVE_INFINITY
-  return rows.map(({ record, info }) => {
-    const purchase = readPurchase(record, info.lines)
-    if (purchase.time < before) refuse(info.lines, 'earlier than the line before', clockHint)
-    before = purchase.time
-    return purchase
+/** Returns the purchases of a table in the order of its rows, and the columns that were ignored. */
+function readPurchases(utf8: Uint8Array, tokenValue: bigint | undefined): { purchases: Purchase[]; ignored: string[] } {
+  // Names repeat, so purchases share them. That lets the longest trace fit into a small heap.
+  const texts = new Map<string, string>()
+  const shared = (cell: string): string => texts.get(cell) ?? texts.set(cell, textOfCell(cell)).get(cell)!
+  const purchases: Purchase[] = []
+  const ignored = readTable(utf8, layout, (row: Row, line) => {
+    const time = readTime(row.time!, line)
+    const user = readName(shared(row.user!), 'user', line)
+    const vendor = readName(shared(row.vendor!), 'vendor', line)
+    const item = readItem(shared(row.item!), line)
+    const price = readPrice(row.price!, line, tokenValue)
+    const { behaviour, doubleSpends } = readBehaviour(row.behaviour ?? '', line)
+    const purchase = { time, user, vendor, item, price, behaviour }
+    purchases.push(doubleSpends === undefined ? purchase : { ...purchase, doubleSpends })
   })
+  return { purchases, ignored }
 }
 
-/** Text in UTF-8, or in UTF-16 with a byte-order mark as Windows saves it. Throws `bad_input` with the line of the first other byte. */
-function decodeText(bytes: Uint8Array): string {
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8'
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
-  } catch {
-    // what is no UTF-8 comes back as U+FFFD
-    const line = new TextDecoder().decode(bytes).split('\ufffd')[0]!.split('\n').length
-    return refuse(line, 'a character that is no UTF-8', 'save the file as "CSV UTF-8"')
-  }
+/** Sorts by time, and returns whether that moved anything. Purchases of one time stay in the order in which they were made. */
+function sortByTime(purchases: Purchase[]): boolean {
+  const isOrdered = (direction: number): boolean =>
+    purchases.every(({ time }, at) => at === 0 || direction * (time - purchases[at - 1]!.time) >= 0)
+  if (isOrdered(1)) return false
+  if (isOrdered(-1)) purchases.reverse()
+  else purchases.sort((a, b) => a.time - b.time)
+  return true
+}
+
+/** Reads a trace, given as text or UTF-8, and returns its purchases by time. Throws `bad_input` with line and hint. */
+export function parseTrace(content: string | Uint8Array, { tokenValue, note }: TraceOptions = {}): Purchase[] {
+  const { purchases, ignored } = readPurchases(typeof content === 'string' ? Buffer.from(content) : content, tokenValue)
+  if (purchases.length === 0) refuse(1, 'there is no purchase', 'write a line for each purchase below the header')
+  if (ignored.length > 0) note?.(`ignoring the columns ${ignored.map(name => JSON.stringify(name)).join(', ')}`)
+  if (sortByTime(purchases))
+    note?.('the rows are not in the order of time, and were sorted; times without a zone are UTC')
+  return purchases
 }
 
 /** Reads a trace from a file. Throws `bad_input` with file and line. */
-export function readTrace(file: string): Purchase[] {
-  let bytes: Uint8Array
+export function readTrace(file: string, options: TraceOptions = {}): Purchase[] {
+  const utf8 = asUtf8(readBytes(file, 'bad_input', traceLimits.fileBytes), file, 'bad_input')
   try {
-    bytes = readFileSync(file)
-  } catch (error) {
-    throw toMupibError(error)
-  }
-  try {
-    return parseTrace(decodeText(bytes))
+    return parseTrace(utf8, options)
   } catch (error) {
     if (!(error instanceof MupibError)) throw error
     throw new MupibError(error.code, `${file}: ${error.message}`, {
       ...error.fields,
+      file,
       ...(error.hint === undefined ? {} : { hint: error.hint }),
     })
   }
