@@ -1,6 +1,8 @@
 // The experiments that ship: each can be read, says what it is about, fits both engines' time, and together they try every fault.
+import * as fs from 'node:fs'
+import * as os from 'node:os'
 import * as path from 'node:path'
-import { describe, expect, it, test } from 'vitest'
+import { describe, expect, it, onTestFinished, test } from 'vitest'
 import { dishonestClients, dishonestVendors } from '../load/dishonest/index.ts'
 import { withAdversaries } from './adversaries.ts'
 import { formatManifest } from './format.ts'
@@ -72,6 +74,15 @@ test.for(['attack-51', 'late-voter'])('%s has the same adversaries in a copy in 
   expect(await withAdversaries(copy, '/nowhere')).toEqual(
     await withAdversaries(experiment.manifest, path.dirname(experiment.file)),
   )
+})
+
+test('an experiment reads the same in UTF-16, and with lines that end with CR', () => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-experiment-'))
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }))
+  const { text, manifest } = findExperiment('calm')
+  const file = path.join(folder, 'saved.yaml')
+  fs.writeFileSync(file, `\ufeff${text.replaceAll('\n', '\r')}`, 'utf16le')
+  expect(findExperiment(file).manifest).toEqual(manifest)
 })
 
 test('an experiment is found by name or path, and a mistyped one gets a hint', () => {

@@ -4,6 +4,7 @@ import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readText, statOf } from '../../cli/shared/files.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { currentName } from './aliases.ts'
 import type { Manifest } from './manifest.ts'
 import { nearest } from './nearest.ts'
 import { parseManifest } from './parse.ts'
@@ -32,7 +33,8 @@ export const shippedNames = (): string[] =>
     .toSorted()
 
 function read(file: string, reference: string): Experiment {
-  const text = readText(file, 'bad_input', fileBytesMax)
+  // YAML allows lines that end with CR alone, but the library does not read them
+  const text = readText(file, 'bad_input', fileBytesMax).replace(/\r(?!\n)/g, '\n')
   return { manifest: parseManifest(text, file), text, file, reference }
 }
 
@@ -45,6 +47,7 @@ export function findExperiment(reference: string): Experiment {
   const names = shippedNames()
   if (names.includes(reference)) return read(path.join(libraryFolder, `${reference}${ending}`), reference)
   if (/[/\\]|\.ya?ml$/.test(reference) || statOf(reference)?.isFile()) return read(reference, reference)
+  if (names.includes(currentName(reference))) return findExperiment(currentName(reference))
   const close = nearest(reference, names)
   const hint = close === undefined ? 'mupib experiment list shows what there is' : `did you mean ${close}?`
   throw new MupibError('bad_input', `no experiment "${reference}" ships with mupib`, { hint })

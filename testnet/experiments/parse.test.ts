@@ -33,6 +33,25 @@ const told = (text: string): string[] =>
   })
 
 describe('parseManifest', () => {
+  it('reads merge keys like the file with everything written out', () => {
+    const first = 'faults:\n  - &crash {at: 1s, for: 1s, kill: {nodes: v1}}\n'
+    expect(parseManifest(`${head}${first}  - {<<: *crash, at: 4s}`, 'a.yaml')).toEqual(
+      parseManifest(`${head}${first}  - {at: 4s, for: 1s, kill: {nodes: v1}}`, 'a.yaml'),
+    )
+  })
+
+  const doubling = Array.from({ length: 40 }, (_, at) => `m${at + 1}: &m${at + 1} {<<: [*m${at}, *m${at}]}\n`).join('')
+
+  it.each([
+    ['a second document', '---\nname: other\n', /^1:1 : a second document begins here/],
+    ['deep brackets', `load: ${'['.repeat(5_000)}${']'.repeat(5_000)}`, /^1:\d+ : nested more than 32 deep/],
+    ['deep lists', `faults:\n${'- '.repeat(5_000)}a`, /^2:\d+ : nested more than 32 deep/],
+    ['a mapping that merges itself', 'load: &load {<<: *load}', /^1:18 : \*load stands inside what it repeats/],
+    ['merges that multiply', `m0: &m0 {a: 1}\n${doubling}`, /at most 100 aliases/],
+  ])('refuses %s', (_, text, problem) => {
+    expect(told(text)).toEqual([expect.stringMatching(problem)])
+  })
+
   it('reads times, names, choices and defaults', () => {
     const manifest = parseManifest(
       `${head}network: {validators: 7, timeout: 1.5s, byzantine: {v7: twin}}
@@ -294,7 +313,7 @@ expect: {verdicts: {01: 3, 11: 4}}
     ],
     [
       'a flood that its sender cannot send, and links of a lone validator',
-      'network: {validators: 1}\nfaults:\n  - flood: {by: stranger, what: records}\n  - isolate: {nodes: v1}',
+      'network: {validators: 1}\nfaults:\n  - flood: {by: stranger, what: claims}\n  - isolate: {nodes: v1}',
       [
         '3:33 faults[0].flood.what: is not what this sender has (write connections or identities or requests)',
         '4:14 faults[1].isolate: one validator has no links to others (write "validators: 4" under network)',

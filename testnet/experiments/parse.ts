@@ -6,12 +6,15 @@ import {
   isNode,
   isScalar,
   isSeq,
+  Lexer,
   LineCounter,
   type Node,
+  Parser,
   parseDocument,
   visit,
 } from 'yaml'
 import { MupibError } from '../../proto/errors.ts'
+import { translate } from './aliases.ts'
 import { type Flaw, flawsOf } from './explain.ts'
 import { type Manifest, manifestSchema } from './manifest.ts'
 import { type Path, pathText } from './schema.ts'
@@ -27,14 +30,21 @@ export interface Problem {
   readonly hint: string
 }
 
+/** Places a problem at an offset of the text. */
+type ProblemAt = (offset: number, rest: Omit<Problem, 'line' | 'column'>) => Problem
+
 /** No file of ours needs an anchor more than a few times; one that multiplies itself is a bomb. */
 const aliasesMax = 100
 
+/** Several times as deep as any experiment. The YAML library recurses, and runs out of stack at some thousand levels. */
+const depthMax = 32
+
 /** Reads an experiment file. Throws `bad_input` with the first problem as its message, and all of them in the field `problems`. */
 export function parseManifest(text: string, file: string): Manifest {
+  checkDepth(text, file)
   const lines = new LineCounter()
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
-  const problemAt = (offset: number, rest: Omit<Problem, 'line' | 'column'>): Problem => {
+  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, merge: true })
+  const problemAt: ProblemAt = (offset, rest) => {
     const { line, col } = lines.linePos(offset)
     return { line: Math.max(1, line), column: Math.max(1, col), ...rest }
   }
@@ -42,18 +52,43 @@ export function parseManifest(text: string, file: string): Manifest {
   if (faults.length > 0)
     fail(
       file,
-      faults.map(({ pos, message }) => problemAt(pos[0], { path: '', message, hint: yamlHint })),
+      faults.map(({ pos, code, message }) =>
+        problemAt(pos[0], code === 'MULTIPLE_DOCS' ? secondDocument : { path: '', message, hint: yamlHint }),
+      ),
     )
   const problemOf = ({ path, isKey, message, hint }: Flaw): Problem =>
     problemAt(offsetOf(document, path, isKey ?? false), { path: pathText(path), message, hint })
-  const parsed = manifestSchema.safeParse(contentOf(document, file), { reportInput: true })
-  if (!parsed.success) fail(file, flawsOf(parsed.error.issues).map(problemOf))
+  const { content, gone, asWritten } = translate(contentOf(document, file, problemAt))
+  if (gone.length > 0) fail(file, gone.map(problemOf))
+  const inFile = (flaw: Flaw): Problem => problemOf({ ...flaw, path: asWritten(flaw.path) })
+  const parsed = manifestSchema.safeParse(content, { reportInput: true })
+  if (!parsed.success) fail(file, flawsOf(parsed.error.issues).map(inFile))
   const flaws = checkManifest(parsed.data)
-  if (flaws.length > 0) fail(file, flaws.map(problemOf))
+  if (flaws.length > 0) fail(file, flaws.map(inFile))
   return parsed.data
 }
 
 const yamlHint = 'YAML: keys and values as "key: value", inner ones indented with two spaces, lists with "- "'
+
+const secondDocument = {
+  path: '',
+  message: 'a second document begins here, and a file holds one experiment',
+  hint: 'put each experiment into a file of its own, or remove the "---"',
+} as const
+
+/** Refuses deep nesting with the library's parser alone, which keeps its own stack and does not recurse. */
+function checkDepth(text: string, file: string): void {
+  const lines = new LineCounter()
+  lines.addNewLine(0)
+  const parser = new Parser(lines.addNewLine)
+  for (const lexeme of new Lexer().lex(text)) {
+    Array.from(parser.next(lexeme))
+    if (parser.stack.length <= depthMax) continue
+    const { line, col: column } = lines.linePos(parser.offset)
+    const hint = 'look for brackets that are never closed'
+    fail(file, [{ line, column, path: '', message: `nested more than ${depthMax} deep`, hint }])
+  }
+}
 
 function fail(file: string, unordered: readonly Problem[]): never {
   const problems = unordered.toSorted((a, b) => a.line - b.line || a.column - b.column)
@@ -65,11 +100,18 @@ function fail(file: string, unordered: readonly Problem[]): never {
 export const problemText = (file: string, { line, column, path, message }: Problem): string =>
   `${file}:${line}:${column}: ${path === '' ? '' : `${path}: `}${message}`
 
-function contentOf(document: Document.Parsed, file: string): unknown {
-  // the verdict 01 is a key, not the number one
+function contentOf(document: Document.Parsed, file: string, problemAt: ProblemAt): unknown {
   visit(document, {
+    // the verdict 01 is a key, not the number one
     Pair: (_, { key }) => {
-      if (isScalar(key) && typeof key.value !== 'string' && key.source !== undefined) key.value = key.source
+      if (isScalar(key) && !['string', 'symbol'].includes(typeof key.value) && key.source !== undefined)
+        key.value = key.source
+    },
+    // the content would have no end
+    Alias: (_, alias, around) => {
+      if (!around.some(node => isNode(node) && node.anchor === alias.source && node === alias.resolve(document))) return
+      const message = `*${alias.source} stands inside what it repeats`
+      fail(file, [problemAt(startOf(alias) ?? 0, { path: '', message, hint: 'write out what is repeated' })])
     },
   })
   try {

@@ -1,6 +1,7 @@
 // Values from the command line: where short names and paths lead, and what an experiment makes of them.
 import { describe, expect, it } from 'vitest'
 import { findExperiment } from './library.ts'
+import { parseManifest } from './parse.ts'
 import { parameterPath, readSetting, withSettings } from './settings.ts'
 import { readSweep } from './sweep.ts'
 import { seedsFrom, trialOf } from './trial.ts'
@@ -113,4 +114,14 @@ describe('a trial', () => {
 
 it.each(['validators=4', 'validators=4,4', 'validators=4,,7'])('"%s" is no sweep', text => {
   expect(() => readSweep(text)).toThrow(expect.objectContaining({ code: 'usage' }))
+})
+
+it('changes one value of what a merge key brings in, and keeps the others', () => {
+  const faults = '[&slow {at: 1s, for: 1s, delay: {by: 10ms, jitter: 5ms}}, {<<: *slow, at: 4s}]'
+  const text = `name: a\ntitle: a\nfaults: ${faults}\nexpect: {verdicts: {01: 0}}`
+  const experiment = { manifest: parseManifest(text, 'a.yaml'), text, file: 'a.yaml', reference: 'a.yaml' }
+  expect(withSettings(experiment, [readSetting('faults[1].delay.by=70ms')]).manifest.faults).toMatchObject([
+    { at: 1_000, by: 10, jitter: 5 },
+    { at: 4_000, by: 70, jitter: 5 },
+  ])
 })

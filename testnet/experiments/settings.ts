@@ -1,6 +1,7 @@
 // Values of an experiment set from the command line: by their path in the file, or by a short name if only one place has it.
-import { isScalar, parseDocument } from 'yaml'
+import { Document, isScalar, parseDocument } from 'yaml'
 import { MupibError } from '../../proto/errors.ts'
+import { currentPath, keysAsWritten } from './aliases.ts'
 import type { Experiment } from './library.ts'
 import { nearest } from './nearest.ts'
 import { parseManifest } from './parse.ts'
@@ -24,7 +25,9 @@ const isOfAdversary = (path: Path): boolean => path.length === 4 && path[0] === 
 /** The path that a name stands for: `validators`, `network.delay`, `faults[0].delay.by`. Throws `usage`. */
 export function parameterPath(name: string): Path {
   const written = name.split(/\.|\[|\]\.?/).filter(part => part !== '')
-  const path = written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part))
+  const path = currentPath(
+    written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part)),
+  )
   if (isScalarAt(path) || isOfAdversary(path)) return path
   const home = homes.find(one => path.length === 1 && keysAt(one).includes(name) && isScalarAt([...one, name]))
   if (home) return [...home, name]
@@ -50,11 +53,18 @@ function scalarOf(text: string): string | number | boolean {
   return /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text
 }
 
+/** Parses a file for editing. Merge keys are written out, because a value set beside one would hide all that it merges there. */
+function editable(text: string): Document {
+  const document = parseDocument(text, { stringKeys: true, merge: true })
+  return /<<\s*:/.test(text) ? new Document(document.toJS(), { aliasDuplicateObjects: false }) : document
+}
+
 /** The experiment with other values, read anew: it has to hold together with them. Throws `usage`, and `bad_input` as reading does. */
 export function withSettings(experiment: Experiment, settings: readonly Setting[]): Experiment {
   if (settings.length === 0) return experiment
-  const document = parseDocument(experiment.text, { stringKeys: true })
-  for (const { path, value } of settings) {
+  const document = editable(experiment.text)
+  for (const setting of settings) {
+    const [path, value] = [keysAsWritten(setting.path, document.toJS()), setting.value]
     const fault = path.slice(0, ['at', 'for', 'every'].includes(String(path[2])) ? 2 : 3)
     if (path[0] === 'faults' && !document.hasIn(fault))
       throw new MupibError('usage', `${experiment.reference} has no ${pathText(fault)}`, {
