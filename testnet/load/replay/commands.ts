@@ -1,11 +1,9 @@
 // The commands that replay purchases: `testnet run` with a trace of one's own, `testnet demo` with the one that ships (npm start).
 
-import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { InvalidArgumentError } from 'commander'
-import { statOf } from '../../../cli/shared/files.ts'
 import { interruptible } from '../../../cli/shared/interrupt.ts'
-import { outputFile, outputFolder } from '../../../cli/shared/output-paths.ts'
+import { outputFolder } from '../../../cli/shared/output-paths.ts'
 import type { Command } from '../../../cli/shared/program.ts'
 
 /** The trace that ships: a day of 20 users at 5 vendors. */
@@ -35,9 +33,8 @@ export function addReplayCommands(testnet: Command): void {
     )
     .does(async (output, trace: string, options: { speed?: number; proofs?: string; outcomes?: string }) => {
       const { proofs, speed, outcomes } = options
-      // the folder of the proofs may be new, and is made before the outcomes are written
-      const isWithProofs = outcomes !== undefined && proofs !== undefined && resolve(outcomes, '..') === resolve(proofs)
-      if (outcomes !== undefined && (!isWithProofs || statOf(proofs))) outputFile(outcomes)
+      const { checkOutputs } = await import('./outputs.ts')
+      checkOutputs(trace, output.dir, options)
       const chosen = { speed, proofsDir: proofs, outcomesFile: outcomes, dir: output.dir }
       const { replayFile } = await import('./replay-command.ts')
       await interruptible(signal => replayFile(trace, chosen, output, signal))
