@@ -366,7 +366,7 @@ class LevelStore implements LevelDatabase {
     })
   }
 
-  /** Runs between two batches, because it moves the newest rows into files, which no open snapshot may be older than. */
+  /** Runs once no write waits, because it moves the newest rows into files, which no open snapshot may be older than. */
   async compact(range: KeyRange = wholeRange): Promise<void> {
     while (this.#writing !== undefined) await this.#writing
     this.#assertOpen()

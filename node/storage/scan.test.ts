@@ -116,6 +116,18 @@ describe('a scan shows the moment of its first step', () => {
       await fc.assert(property, { numRuns: 150, seed: 320 })
     }))
 
+  test.for([false, true])('and does not follow a writer that adds rows ahead of it (reverse: %s)', reverse =>
+    withStore(async database => {
+      const at = (place: number) => put(key(reverse ? 255 - place : place), Uint8Array.of(place))
+      setPageRows(1)
+      await database.write([at(0), at(1)], synced)
+      const reads = vi.spyOn(Level.prototype, 'iterator')
+      const added = Array.from({ length: 50 }, (_, i) => at(2 + i))
+      for await (const _row of database.iterate({ ...range, reverse })) await database.write(added, synced)
+      expect(reads.mock.calls.length).toBeLessThan(5)
+    }),
+  )
+
   test('also of rows in the value log', () =>
     withStore(async database => {
       const large = (fill: number) => new Uint8Array(storeLimits.readAheadBytes).fill(fill)

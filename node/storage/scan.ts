@@ -17,6 +17,7 @@ export class Scan {
   readonly #earlier = new Map<string, Uint8Array | undefined>()
   /** The sorted keys of the changed rows that did exist, since a page lacks those that were deleted. */
   readonly #existed: string[] = []
+  #isEndKnown = false
   #failure: unknown
 
   constructor(store: Pick<Snapshots, 'get' | 'readPage'>, { gte, lt, reverse = false, limit }: IterateOptions) {
@@ -37,7 +38,7 @@ export class Scan {
     try {
       for (const key of keys) {
         const text = toLatin1(key)
-        if (text < this.#gte || text >= this.#lt || this.#earlier.has(text)) continue
+        if (!this.#isAhead(text) || this.#earlier.has(text)) continue
         const stored = this.#store.get(key)
         this.#earlier.set(text, stored)
         if (stored) this.#existed.splice(lowerBound(this.#existed, text), 0, text)
@@ -49,17 +50,34 @@ export class Scan {
 
   /** Returns the next rows as they were when the scan began. There may be none although the scan is not done. */
   async nextRows(): Promise<readonly StoredRow[]> {
-    const page = await this.#store.readPage({
-      gte: fromLatin1(this.#gte),
-      lt: fromLatin1(this.#lt),
-      reverse: this.#reverse,
-      limit: Math.min(this.#rowsLeft, storeLimits.readAheadRows),
-    })
-    if (this.#failure) throw this.#failure
+    // New rows take up room in a page without counting towards the limit.
+    const rowsWanted = this.#earlier.size === 0 ? this.#rowsLeft : Number.POSITIVE_INFINITY
+    const page = await this.#readPage(this.#reverse, Math.min(rowsWanted, storeLimits.readAheadRows))
     const [from, to] = this.#advance(page)
     const rows = this.#earlier.size === 0 ? page.rows : this.#undoChanges(page, from, to).slice(0, this.#rowsLeft)
     this.#rowsLeft -= rows.length
+    if (!this.isDone && !this.#isEndKnown) await this.#findEnd()
     return rows
+  }
+
+  async #readPage(reverse: boolean, limit: number): Promise<Page> {
+    const page = await this.#store.readPage({ gte: fromLatin1(this.#gte), lt: fromLatin1(this.#lt), reverse, limit })
+    if (this.#failure) throw this.#failure
+    return page
+  }
+
+  /** Ends the range at its last row. The scan would otherwise follow a writer that appends rows, for as long as that is faster. */
+  async #findEnd(): Promise<void> {
+    this.#isEndKnown = true
+    const { rows } = await this.#readPage(!this.#reverse, 1)
+    const keys = [...rows.map(([key]) => toLatin1(key)), ...this.#existed.filter(key => this.#isAhead(key))].sort()
+    if (keys.length === 0) this.#rowsLeft = 0
+    else if (this.#reverse) this.#gte = keys[0]!
+    else this.#lt = `${keys.at(-1)}\0`
+  }
+
+  #isAhead(key: string): boolean {
+    return key >= this.#gte && key < this.#lt
   }
 
   /** Takes the keys that a page covers off the range that is still to be read, and returns their bounds. */
