@@ -21,12 +21,28 @@ function completeTransaction(verified: unknown): unknown {
   return { ...verified, transaction: { record: verified.record.digest, holder: 'unchecked', ...verified.transaction } }
 }
 
-const byGroup = new Map([
+/** `testnet generate` listed its validators by their hosts, and named the folders of its one bank and one auditor. */
+function addHosts(generated: unknown): unknown {
+  const { members } = generated as { members: readonly Json[] }
+  const withRole = (wanted: string): Json[] => members.filter(({ role }) => role === wanted)
+  return {
+    ...(generated as Json),
+    hosts: withRole('validator').map(({ host, name, folder }) => ({ host, validator: name, folder })),
+    bank: withRole('bank')[0]?.folder,
+    auditor: withRole('auditor')[0]?.folder,
+  }
+}
+
+/** By a command, or by its whole group. */
+const completions = new Map([
   ['user', alsoNamed({ authorization: 'ruling' })],
   ['channel', alsoNamed({ channel: 'session', status: 'standing' })],
   ['verify', completeTransaction],
+  ['testnet generate', addHosts],
 ])
 
-/** Returns the result of a command of this group with its former fields. */
-export const withFormerFields = (group: string, result: unknown): unknown =>
-  byGroup.get(group)?.(plain(result)) ?? result
+/** Returns the result of a command with its former fields. */
+export function withFormerFields(group: string, command: string, result: unknown): unknown {
+  const complete = completions.get(`${group} ${command}`) ?? completions.get(group)
+  return complete ? complete(plain(result)) : result
+}

@@ -92,7 +92,7 @@ export function outputOf(command: Command): Output {
     advise,
     result(value, text) {
       const shown = json
-        ? printableJson(toJson(withFormerFields(groupOf(command), value)))
+        ? printableJson(toJson(withFormerFields(groupOf(command), command.name(), value)))
         : printable(advise(text(value)))
       if (shown !== '') process.stdout.write(shown.endsWith('\n') ? shown : `${shown}\n`)
     },
