@@ -1,0 +1,129 @@
+// What happens on a network before it is stored. It uses nothing but a release's command line and documented files.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import type { Answer, CommandLine } from './command-line.ts'
+
+/** As long as the root certificate of a new network lasts, and the longest life that a bank can give its tokens. */
+const lifeDays = 3_650
+const dayMs = 86_400_000
+
+/** vendor-2 leaves the bank's signatures to the ledger, so altered and forged tokens get as far as a verdict. */
+const cheats = `time,user,vendor,item,price,behaviour
+2027-01-01T09:00:00Z,mallory,vendor-1,tea,2,honest
+2027-01-01T09:01:00Z,mallory,vendor-2,tea,2,double-spend
+2027-01-01T09:02:00Z,oscar,vendor-2,cake,2,altered
+2027-01-01T09:03:00Z,trudy,vendor-2,cake,2,forged
+`
+
+/** Files outside the network's folder that `mupib verify` checks. */
+const verifiable = 'verifiable'
+
+function write({ folder }: CommandLine, file: string, value: unknown): void {
+  fs.writeFileSync(path.join(folder, file), typeof value === 'string' ? value : `${JSON.stringify(value, null, 2)}\n`)
+}
+
+const read = ({ folder }: CommandLine, file: string): Record<string, unknown> =>
+  JSON.parse(fs.readFileSync(path.join(folder, file), 'utf8'))
+
+function configure(mupib: CommandLine, party: string, settings: object): void {
+  const config = `.mupib/${party}/config.json`
+  write(mupib, config, { ...read(mupib, config), ...settings })
+}
+
+/** Issues a long-lived certificate for the key of a vendor or a user, and returns its file. */
+async function reissue(mupib: CommandLine, role: 'vendor' | 'user', name: string): Promise<string> {
+  const { publicKey } = read(mupib, `.mupib/${role}s/${name}/key.json`)
+  const out = `issued/${name}`
+  await mupib.run(`authority issue ${name} --role ${role} --public-key ${publicKey} --days ${lifeDays} --out ${out}`)
+  return `${out}/certificate.pem`
+}
+
+async function foundLastingNetwork(mupib: CommandLine): Promise<void> {
+  await mupib.run('testnet up --detach --block-size 10')
+  for (const member of ['bank', 'auditor'])
+    await mupib.run(`authority renew ${member} --days ${lifeDays} --out .mupib/${member}/certificate.pem`)
+  await mupib.run('testnet down')
+  for (const vendor of ['vendor-1', 'vendor-2']) {
+    const certificate = path.join(mupib.folder, await reissue(mupib, 'vendor', vendor))
+    fs.copyFileSync(certificate, path.join(mupib.folder, `.mupib/vendors/${vendor}/certificate.pem`))
+  }
+  configure(mupib, 'bank', { lifetime: { payByMs: lifeDays * dayMs } })
+  configure(mupib, 'vendors/vendor-2', { checkTokens: false })
+  await mupib.run('testnet up --detach')
+}
+
+async function addUser(mupib: CommandLine, name: string, deposit: number, tokens: number): Promise<void> {
+  await mupib.run(`user create ${name}`)
+  await mupib.run(`user renew ${await reissue(mupib, 'user', name)} --user ${name}`)
+  await mupib.run(`bank open ${name}`)
+  await mupib.run(`bank deposit ${name} ${deposit}`)
+  await mupib.run(`user withdraw --user ${name} --count ${tokens}`)
+}
+
+/** Leaves alice with 83 tokens, 360 in her account and 5 of 50 payments made in a channel, and bob with a backup. */
+async function trade(mupib: CommandLine): Promise<void> {
+  await addUser(mupib, 'alice', 500, 100)
+  await mupib.run('user pay --user alice --vendor vendor-1 --item tea --price 7')
+  await mupib.run('user return --user alice --count 10')
+  await mupib.run(`channel open --user alice --vendor vendor-1 --payments 50 --expires ${lifeDays}d`)
+  await mupib.run('channel pay --user alice --count 5')
+
+  await addUser(mupib, 'bob', 100, 20)
+  write(mupib, 'passphrase.txt', 'the passphrase of a test\n')
+  await mupib.run('user backup bob-backup.json --user bob --passphrase-file passphrase.txt')
+  // the backup does not know of this payment, so a restore has to learn of it from the network
+  await mupib.run('user pay --user bob --vendor vendor-2 --item cake --price 4')
+  await mupib.run('auditor flush')
+}
+
+/** Has three users cheat, and keeps a proof of each verdict, a trust file and all evidence. */
+async function cheat(mupib: CommandLine): Promise<void> {
+  write(mupib, 'cheats.csv', cheats)
+  await mupib.run(`testnet run cheats.csv --proofs ${verifiable}`)
+  await mupib.run('auditor flush')
+  await mupib.run(`auditor trust mallory --out ${verifiable}/trust.json`)
+  for (const [index, { id, kind }] of (await mupib.run<{ id: string; kind: string }[]>('evidence list')).entries())
+    write(mupib, `${verifiable}/evidence-${index + 1}-${kind}.json`, await mupib.run(`evidence show ${id}`))
+  for (const file of ['cheats.csv', 'issued', `${verifiable}/genesis.json`])
+    fs.rmSync(path.join(mupib.folder, file), { recursive: true })
+}
+
+/** Asks for everything that later versions must still find. No answer may depend on the time or on a process. */
+async function takeStock(mupib: CommandLine): Promise<Answer[]> {
+  const blocks = await mupib.run<{ tokens: { serial: string; verdict: string }[] }[]>('auditor blocks')
+  const duplicate = blocks.flatMap(({ tokens }) => tokens).find(({ verdict }) => verdict === '10')!
+  const files = fs.readdirSync(path.join(mupib.folder, verifiable)).sort()
+  const commands = [
+    'bank accounts',
+    'bank books',
+    'bank statement alice',
+    'auditor blocks',
+    'auditor trust',
+    'auditor books',
+    'user balance --user alice',
+    'user balance --user bob',
+    'user history --user alice',
+    'vendor sales --vendor vendor-1',
+    'vendor sales --vendor vendor-2',
+    'channel show --user alice',
+    'evidence list',
+    // spent, returned, unused, and spent twice
+    ...['bank-1-0', 'bank-1-7', 'bank-1-99', duplicate.serial].map(serial => `token show ${serial}`),
+    ...files.map(file => `verify ${verifiable}/${file} --genesis .mupib/genesis.json`),
+  ]
+  const answers: Answer[] = []
+  for (const command of commands) answers.push({ command, output: await mupib.run(command) })
+  return answers
+}
+
+/** Makes the network in `.mupib` of the working folder and stops it. Returns what the release said about it last. */
+export async function playHistory(mupib: CommandLine): Promise<Answer[]> {
+  try {
+    await foundLastingNetwork(mupib)
+    await trade(mupib)
+    await cheat(mupib)
+    return await takeStock(mupib)
+  } finally {
+    await mupib.run('testnet down')
+  }
+}

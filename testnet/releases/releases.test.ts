@@ -1,0 +1,75 @@
+// Today's program on the network of each release. Each is started once; history.ts and visit.ts explain the amounts.
+import { beforeAll, describe, expect, it } from 'vitest'
+import { goneFrom, listFile, offeredInterfaces } from './interfaces.ts'
+import { storedReleases } from './stored-network.ts'
+import { type Visit, visit } from './visit.ts'
+
+const releases = storedReleases()
+const visits = new Map<string, Visit>()
+
+beforeAll(async () => {
+  for (const release of releases) visits.set(release, await visit(release))
+}, releases.length * 300_000)
+
+/** Leaves out what is meant for people, and may be worded better in a later version. */
+const withoutProse = (output: unknown): object =>
+  JSON.parse(JSON.stringify(output), (key, value) => (key === 'statement' ? undefined : value))
+
+it('has the first stored network', () => {
+  expect(releases).toContain('7235c2e')
+})
+
+describe.each(releases)('the stored network of %s', release => {
+  const answersTo = (when: 'found' | 'later', start: string): unknown[] =>
+    visits
+      .get(release)!
+      [when].filter(({ command }) => command.startsWith(start))
+      .map(({ output }) => output)
+  const later = (start: string): unknown => answersTo('later', start)[0]
+  const balances = (accounts: unknown): object =>
+    Object.fromEntries((accounts as { name: string; balance: string }[]).map(({ name, balance }) => [name, balance]))
+
+  it('has every balance, verdict and sale that the release reported', () => {
+    const { stock, found } = visits.get(release)!
+    for (const { command, output } of stock.answers)
+      expect(found.find(answer => answer.command === command)?.output, command).toMatchObject(withoutProse(output))
+    expect(balances(answersTo('found', 'bank accounts')[0])).toMatchObject({ alice: '360', bob: '80' })
+  })
+
+  it('has a proof of each verdict, evidence and a trust file that verify', () => {
+    expect(answersTo('found', 'verify')).toMatchObject([
+      ...['00', '01', '10', '11'].map(verdict => ({ holds: true, token: { verdict } })),
+      { holds: true, kind: 'double_spending', guilty: { name: 'mallory' } },
+      { holds: true, gamma: 2 },
+    ])
+  })
+
+  it('pays with stored tokens, and takes others back', () => {
+    expect(later('user pay')).toMatchObject({ state: 'delivered', tokens: 5 })
+    expect(later('token show')).toMatchObject({ consumed: { kind: 'tokenBlock' }, verdict: { verdict: '11' } })
+    expect(later('user return --user alice')).toMatchObject({ returns: [{ refunded: 8 }] })
+    expect(later('user balance --user alice')).toMatchObject({ tokens: 83 - 5 - 8 })
+  })
+
+  it('goes on in the open channel, and settles the payments of both versions', () => {
+    expect(later('channel close')).toMatchObject({ state: 'settled', by: 'joint', paid: '8', returned: '42' })
+  })
+
+  it('restores the backup, and refunds only the tokens that were not spent after it', () => {
+    expect(later('user restore')).toMatchObject({ name: 'bob', unchecked: 20 })
+    expect(later('user recover')).toMatchObject({ problem: { code: 'too_early' } })
+    expect(later('user return --unchecked')).toMatchObject({ returns: [{ tokens: 16, refunded: 16 }] })
+  })
+
+  it('ends with books that reconcile', () => {
+    expect(later('auditor books --reconcile')).toMatchObject({ holds: true })
+    expect(later('bank books')).toMatchObject({ check: { holds: true }, own: { escrow: '0' } })
+    // vendor-1 had 7, and gets the price of 5 less the fifth that is withheld, and 8 from the channel
+    expect(balances(later('bank accounts'))).toMatchObject({ alice: '410', bob: '96', carol: '15', 'vendor-1': '19' })
+  })
+})
+
+it('still offers every interface in the list', async () => {
+  const gone = goneFrom(listFile, await offeredInterfaces([...visits.values()]))
+  expect(gone, 'programs rely on these: keep them, as hidden aliases if they have new names').toEqual([])
+})

@@ -1,0 +1,90 @@
+// Uses a stored network as its owner would after an upgrade. The test judges what comes of it, and the list of
+// interfaces takes its routes, config keys and JSON fields from it.
+import { forAll } from '../shared/waiting.ts'
+import type { Answer, CommandLine } from './command-line.ts'
+import { configKeys } from './config-keys.ts'
+import { RouteLog } from './routes.ts'
+import { type Stock, startStoredNetwork } from './stored-network.ts'
+
+export interface Visit {
+  readonly stock: Stock
+  /** Today's answers to the commands of the stock, before anything was changed. */
+  readonly found: readonly Answer[]
+  /** The answers to `doBusiness` and `reports`. */
+  readonly later: readonly Answer[]
+  readonly routes: readonly string[]
+  readonly configKeys: readonly string[]
+}
+
+/** Moves the money that the release has stored, and new money. */
+async function doBusiness(mupib: CommandLine): Promise<void> {
+  await mupib.run('user pay --user alice --vendor vendor-1 --item bread --price 5')
+  await mupib.run('user return --user alice --count 8')
+  await mupib.run('channel pay --user alice --count 3')
+  await mupib.run('channel close --user alice --wait')
+
+  await mupib.run('user restore bob-backup.json --network .mupib --passphrase-file passphrase.txt --dir restored')
+  // a restored wallet pays with nothing for ten minutes, but it may give its tokens back at once
+  await mupib.fail('user recover --dir restored')
+  await mupib.run('user return --unchecked --dir restored')
+
+  await mupib.run('user create carol')
+  await mupib.run('bank open carol')
+  await mupib.run('bank deposit carol 30')
+  await mupib.run('bank debit carol 5')
+  await mupib.run('user withdraw --user carol --count 10')
+  await mupib.fail('user withdraw --user carol --count 1000')
+  await mupib.run('user backup carol-backup.json --user carol')
+  await mupib.run('auditor flush')
+}
+
+/** Only read, so they can run side by side. */
+const reports = [
+  'auditor books --reconcile',
+  'bank accounts',
+  'bank books',
+  'bank status',
+  'bank proof 1',
+  'auditor status',
+  'auditor risk',
+  'auditor trust mallory --explain',
+  'user balance --user alice',
+  'token show bank-1-17',
+  'token proof bank-1-0',
+  'testnet status',
+  'node status',
+  'experiment list',
+  'trust table --model neutral --w0 10 --invalid 0,1',
+]
+
+/** Runs commands that only read. A wallet admits one command at a time, so those of wallets take turns. */
+async function read(mupib: CommandLine, commands: readonly string[]): Promise<void> {
+  const ofWallets = commands.filter(command => command.includes('--user'))
+  const others = commands.filter(command => !ofWallets.includes(command))
+  await forAll([ofWallets, others], lane => forAll(lane, command => mupib.run(command), 1))
+}
+
+/** Starts a copy of a release's network, uses it and removes it. Throws if a command fails. */
+export async function visit(release: string): Promise<Visit> {
+  const routeLog = new RouteLog()
+  try {
+    const { network, stock, mupib, close } = await routeLog.during(() => startStoredNetwork(release))
+    try {
+      await read(
+        mupib,
+        stock.answers.map(({ command }) => command),
+      )
+      const found = mupib.answers.splice(0)
+      await doBusiness(mupib)
+      await read(mupib, reports)
+      await routeLog.openConsole(network.files.dir)
+      // what `testnet up` prints
+      const later = [...mupib.answers, { command: 'testnet up', output: network.report }]
+      return { stock, found, later, routes: routeLog.routes(), configKeys: configKeys(network.files) }
+    } finally {
+      await close()
+    }
+  } finally {
+    routeLog.remove()
+  }
+}
