@@ -34,7 +34,7 @@ it('auditor trust does not ignore --out without a user', async () => {
 })
 
 const key = `{"algorithm":"ed25519","seed":"${'5a'.repeat(32)}"}`
-const genesis = '{"format":1,"authority":{"publicKey":"00"},"roots":[]}'
+const genesis = JSON.stringify({ format: 1, authority: {}, roots: ['-----BEGIN CERTIFICATE-----\n'] }, undefined, 2)
 const refused = expect.objectContaining({ code: 'usage', message: expect.stringContaining('no output may replace') })
 
 describe('an output', () => {

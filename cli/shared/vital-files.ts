@@ -24,8 +24,9 @@ const jsonObject = /^[^\w"]*\{/
 
 /** What is vital wherever it lies, by patterns that all match. They also match a file that is damaged or cut off. */
 const contents: readonly (readonly [kind: string, ...patterns: RegExp[]])[] = [
-  ['a key', /^\W*-----BEGIN [A-Z ]*PRIVATE KEY-----/m],
-  ['a certificate', /^\W*-----BEGIN CERTIFICATE-----/m],
+  // PEM in quotes is part of another file, such as a genesis file
+  ['a key', /^[^\w"\r\n]*-----BEGIN [A-Z ]*PRIVATE KEY-----/m],
+  ['a certificate', /^[^\w"\r\n]*-----BEGIN CERTIFICATE-----/m],
   ["a wallet's backup", jsonObject, /"format"\s*:\s*"mupib-wallet\//],
   ['a key', jsonObject, /"seed"\s*:\s*"[0-9a-f]{64}"/i],
   [genesisKind, jsonObject, /"authority"\s*:\s*\{/, /"roots"\s*:\s*\[/],
