@@ -16,8 +16,9 @@ import { quoted } from '../shared/advice.ts'
 import { toMupibError } from '../shared/errors.ts'
 import { parseJsonFile, readBytes, readConfig, statOf, writeOnce } from '../shared/files.ts'
 import { Members } from '../shared/members.ts'
+import type { Json } from '../shared/output.ts'
 import { serviceNamed } from '../shared/services.ts'
-import { backupText, fillStore, readBackup } from './backup.ts'
+import { backupText, decryptBackup, fillStore, readBackup } from './backup.ts'
 import { isOpenEntry } from './entries.ts'
 import {
   checkVacant,
@@ -172,7 +173,12 @@ export async function restoreWallet(
   const genesisFile = join(network, 'genesis.json')
   const genesis = readGenesis(genesisFile)
   const content = parseJsonFile(readBytes(file, 'bad_input', backupBytesMax), file, 'bad_input')
-  const backup = readBackup(content, passphraseFile === undefined ? [] : passphrasesToTry(passphraseFile))
+  const opened = decryptBackup(content, passphraseFile === undefined ? [] : passphrasesToTry(passphraseFile)) as Json
+  // only backups of the first release have this setting
+  const isOld = Object(opened?.settings).deadlineMsMax !== undefined
+  const backup = readBackup(
+    isOld ? (await import('../migrate/old/backup.ts')).withKeyOnly(opened, genesisHash(genesis)) : opened,
+  )
   if (backup.network !== genesisHash(genesis))
     throw new MupibError('wrong_network', `${file} is a wallet of another network than ${genesisFile}`)
   const { certificate, seed, settings, name, tokens, entries } = backup
