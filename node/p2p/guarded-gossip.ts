@@ -49,6 +49,8 @@ export function forgetDeliveries(sub: GossipSub): void {
 export const frameMessagesMax = 1_024
 /** Bytes that the encoding adds to the topic and the data of a message, at most. */
 const messageFramingBytes = 16
+/** Room for what the same frame may carry beside an answer: two lists of 5,000 ids (IWANT and IHAVE). */
+const controlBytes = 256 * 1024
 
 /**
  * Answers a peer's request for messages (IWANT) with as many as fit into one frame. Gossipsub would put all of them
@@ -62,8 +64,7 @@ export function capAnswers(sub: GossipSub): void {
     let bytes = 0
     for (const message of answer(peerId, wanted).slice(0, frameMessagesMax)) {
       bytes += message.topic.length + (message.data?.length ?? 0) + messageFramingBytes
-      // the frame has room for the framing of one message of the largest size
-      if (fitting.length > 0 && bytes > networkLimits.gossipMessageBytes) break
+      if (fitting.length > 0 && bytes > networkLimits.gossipFrameBytes - controlBytes) break
       fitting.push(message)
     }
     return fitting
