@@ -41,7 +41,7 @@ afterEach(async () => {
   for (const net of nets.splice(0)) {
     for (const validator of net.running()) {
       const metrics = await (await fetch(`${validator.http}/metrics`)).text()
-      expect(metrics).not.toContain('code="bug"')
+      expect(metrics).toContain('mupib_messages_refused_total{code="bug"} 0\n')
     }
     await net.close()
   }
