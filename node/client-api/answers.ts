@@ -44,9 +44,14 @@ export class BlockAnswers {
 /** The most memory that recent answers take: room for some thousand token blocks of a hundred tokens. */
 const recentBytesMax = 8 * 1024 * 1024
 
-/** Estimates the memory of a final record, with the objects around its leaves. */
-const memoryOf = ({ answer }: FinalRecord): number =>
-  answer.transactions.reduce((sum, leaf) => sum + leaf.length + 128, 1_024)
+interface RecentAnswer extends KeptAnswer {
+  readonly height: number
+  readonly place: number
+}
+
+/** Estimates the memory of an answer, with the objects around its leaves. */
+const memoryOf = ({ transactions }: RecentAnswer): number =>
+  transactions.reduce((sum, leaf) => sum + leaf.length + 128, 1_024)
 
 /**
  * The answers to the newest final records. A validator that is behind a client gets its submissions after their
@@ -55,7 +60,7 @@ const memoryOf = ({ answer }: FinalRecord): number =>
 export class RecentAnswers {
   readonly #chain: ChainStore
   /** Oldest first. */
-  readonly #records = new Map<Digest, FinalRecord>()
+  readonly #records = new Map<Digest, RecentAnswer>()
   #bytes = 0
   /** Late submissions come in the order of their blocks, so the next one probably needs the same block. */
   #lastBlock: BlockAnswers | undefined
@@ -66,28 +71,33 @@ export class RecentAnswers {
 
   /** Remembers records that are final and on disk, and forgets the oldest. */
   add(records: readonly FinalRecord[]): void {
-    for (const record of records) {
-      this.#records.set(record.digest, record)
-      this.#bytes += memoryOf(record)
+    for (const { digest, answer, stored, place } of records) {
+      // The block and the record's leaf may be views into far larger buffers, such as a frame of fetched blocks.
+      // The leaves of the payments have a buffer of their own.
+      const leaf = new Uint8Array(answer.leaf)
+      const recent = { leaf, transactions: answer.transactions, height: stored.block.header.height, place }
+      this.#records.set(digest, recent)
+      this.#bytes += memoryOf(recent)
     }
-    for (const oldest of this.#records.values()) {
+    for (const [digest, oldest] of this.#records) {
       if (this.#bytes <= recentBytesMax) break
-      this.#records.delete(oldest.digest)
+      this.#records.delete(digest)
       this.#bytes -= memoryOf(oldest)
     }
   }
 
   /** Returns the leaves of a record, if it is recent. */
   leavesOf(record: Digest): KeptAnswer | undefined {
-    return this.#records.get(record)?.answer
+    return this.#records.get(record)
   }
 
   /** Returns the answer to a record, if it is recent. */
   answerTo(record: Digest): RecordAnswer | undefined {
     const recent = this.#records.get(record)
     if (!recent) return undefined
-    if (this.#lastBlock?.stored !== recent.stored) this.#lastBlock = new BlockAnswers(this.#chain, recent.stored)
-    return this.#lastBlock.at(recent.place, recent.answer)
+    if (this.#lastBlock?.stored.block.header.height !== recent.height)
+      this.#lastBlock = new BlockAnswers(this.#chain, this.#chain.mustHave(recent.height))
+    return this.#lastBlock.at(recent.place, recent)
   }
 }
 

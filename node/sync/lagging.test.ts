@@ -128,17 +128,59 @@ it('keeps recent answers up to a limit in bytes, and forgets the oldest', async 
   expect(digests.filter(digest => recent.answerTo(digest))).toEqual(['c', 'd'])
 })
 
+it('keeps of a recent answer neither its block nor a buffer around its leaf', async () => {
+  const { ledger } = await laggingValidator()
+  await ledger.extend([ledger.publication(1)])
+  const [final] = (await ledger.finalize()).records
+  const { digest, answer } = final!
+  const leaf = Buffer.concat([answer.leaf], 2 ** 20).subarray(0, answer.leaf.length)
+  const recent = new RecentAnswers(ledger.home.chain)
+  recent.add([{ ...final!, answer: { ...answer, leaf } }])
+  expect(recent.leavesOf(digest)).toEqual({ leaf: new Uint8Array(leaf), transactions: [], height: 1, place: 0 })
+  expect(recent.leavesOf(digest)?.leaf.buffer.byteLength).toBe(leaf.length)
+})
+
 it.each([
   [400, 100],
   [10_000, 250],
-])('with a timeout of %i ms, lets a client that floods it delay each view by %i ms', async (timeoutMs, mostMs) => {
-  const { leader, core, propose, msUntil } = await laggingValidator(timeoutMs)
+])('with a timeout of %i ms, lets a client that floods it delay a view by %i ms', async (timeoutMs, mostMs) => {
+  const { leader, propose, msUntil } = await laggingValidator(timeoutMs)
   await msUntil(() => true, true)
   const delay = async () => msUntil(await propose(leader.publication(1, { number: 1, previous: zeroDigest })), true)
   // a validator that is behind executes several blocks in one view
   expect([await delay(), await delay(), await delay()]).toEqual([mostMs, 0, 0])
+})
+
+it('shares the wait of a view among its blocks, also if their records come in time', async () => {
+  const { leader, propose, submit, msUntil, request } = await laggingValidator()
+  const [first, second] = [leader.publication(1), leader.publication(1, { number: 1, previous: zeroDigest })]
+  await msUntil(() => true, true)
+  const begun = performance.now()
+  await propose(first)
+  await msUntil(() => performance.now() - begun === 69, true)
+  await submit(first)
+  await msUntil(() => performance.now() - begun === 70, true)
+  expect(request).not.toHaveBeenCalled()
+  expect(await msUntil(await propose(second), true)).toBe(30)
+})
+
+it('waits in ever fewer views for a client that sends to the leader alone, and again once a wait pays', async () => {
+  const { leader, core, propose, submit, msUntil } = await laggingValidator()
+  const next = () => leader.publication(1, { number: 1, previous: zeroDigest })
+  const delayedViewsUpTo = async (last: number) => {
+    const delayed: number[] = []
+    for (; core.view <= last; core.view++) if ((await msUntil(await propose(next()), true)) > 0) delayed.push(core.view)
+    return delayed
+  }
+  await msUntil(() => true, true)
+  expect(await delayedViewsUpTo(19)).toEqual([1, 3, 6, 11])
+  const honest = next()
+  await propose(honest)
+  await submit(honest)
+  vi.advanceTimersByTime(10)
+  await msUntil(() => true, true)
   core.view++
-  expect(await delay()).toBe(mostMs)
+  expect(await delayedViewsUpTo(26)).toEqual([21, 23, 26])
 })
 
 it('waits no longer for one block if views pass meanwhile', async () => {

@@ -37,6 +37,8 @@ const arrivalWait = {
   /** All waits of one view together take at most this part of a view's timeout, and at most `mostMs`. */
   timeoutShare: 1 / 4,
   mostMs: 250,
+  /** After each wait in vain, twice as many views go without one, up to this number. */
+  skippedViewsMax: 64,
 }
 
 export interface MissingDataPorts {
@@ -64,6 +66,8 @@ export class MissingData {
   readonly #shares = new TimeShares()
   /** How long blocks have waited for clients' records in the newest view in which one did. */
   #waited = { view: -1, ms: 0 }
+  /** For how many views the last wait in vain has suspended waiting, and the last of them. */
+  #skipped = { views: 0, untilView: -1 }
 
   constructor(ports: MissingDataPorts) {
     this.#ports = ports
@@ -123,23 +127,35 @@ export class MissingData {
    * Clients send their records to every validator, so while the inbox is busy, the missing ones are probably on their
    * way through it. A validator that fetched them would handle each twice and fall further behind, so it waits first.
    * Any client can keep the inbox busy. The wait is therefore limited both for a block and for a view, in which a
-   * validator may have to execute several blocks.
+   * validator may have to execute several blocks. It is suspended after a wait that brought no record in its second
+   * half, because then a client sends its records to the leader alone.
    */
   fetchRecords(block: Block): void {
-    const { executor, genesis, inbox } = this.#ports
+    const { core, executor, genesis, inbox } = this.#ports
+    const isSuspended = core.view <= this.#skipped.untilView
     const mostMs = Math.min(genesis.timing.timeoutMs * arrivalWait.timeoutShare, arrivalWait.mostMs)
+    const countMissing = (): number => block.records.filter(digest => executor.isAwaited(digest)).length
     const begun = performance.now()
-    let lookedAt = begun
+    let last = { lookedAt: begun, arrivalAt: begun, missing: countMissing() }
     const look = (): void => {
-      const now = performance.now()
-      const waitedMs = Math.max(now - begun, this.#addWait(now - lookedAt))
-      lookedAt = now
-      if (!block.records.some(digest => executor.isAwaited(digest))) return
+      const [now, missing] = [performance.now(), countMissing()]
+      const waitedMs = Math.max(now - begun, this.#addWait(now - last.lookedAt))
+      last = { lookedAt: now, arrivalAt: missing < last.missing ? now : last.arrivalAt, missing }
       const pauseMs = Math.min(arrivalWait.stepMs, mostMs - waitedMs)
-      if (pauseMs > 0 && inbox.isBusy(arrivalWait.stepMs)) setTimeout(look, pauseMs).unref()
-      else this.#requestRecords(block)
+      if (missing === 0) this.#skipped = { views: 0, untilView: -1 }
+      else if (pauseMs > 0 && inbox.isBusy(arrivalWait.stepMs)) setTimeout(look, pauseMs).unref()
+      else {
+        if (now - last.arrivalAt >= mostMs / 2) this.#suspendWaiting()
+        this.#requestRecords(block)
+      }
     }
-    look()
+    if (isSuspended) this.#requestRecords(block)
+    else look()
+  }
+
+  #suspendWaiting(): void {
+    const views = Math.min(2 * this.#skipped.views || 1, arrivalWait.skippedViewsMax)
+    this.#skipped = { views, untilView: this.#ports.core.view + views }
   }
 
   /** Counts a wait against the current view. Returns that view's total. */
