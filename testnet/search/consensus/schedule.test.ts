@@ -144,7 +144,7 @@ test('a seed gives one trace, on every machine, whether it is printed or not', a
   // Rewritten with `-u` when what a seed draws or what validators do has changed, never for another reason.
   expect(traces).toMatchInlineSnapshot(`
     [
-      "8f148d38",
+      "a0ffbfcd",
       "a4a0b712",
       "464873c8",
       "9c4ee066",
