@@ -2,6 +2,7 @@
 
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
+import { timeIn } from '../shared/durations.ts'
 import { exitCodeOf, exitCodes } from '../shared/errors.ts'
 import { underWay } from '../shared/interrupt.ts'
 import { type Output, pairs, printableLine, short, table } from '../shared/output.ts'
@@ -130,7 +131,7 @@ function addPay(user: Command): void {
     .requiredOption('--vendor <vendor>', 'its name in services.json, NAME@ADDRESS, or its address alone')
     .requiredOption('--item <item>', 'what to buy')
     .option('--price <amount>', "in minor units (default: the vendor's listed price)")
-    .option('--deadline <seconds>', 'how long the auditor may take the payment', wholeNumber(1, 86_400))
+    .option('--deadline <seconds>', 'how long the auditor may take the payment', timeIn('s', 1, 86_400))
     .examples(
       'mupib user pay --vendor kiosk --item newspaper --price 5 --user alice',
       'mupib user pay --vendor kiosk@http://127.0.0.1:4300 --item newspaper --price 5 --deadline 60 --user alice',
