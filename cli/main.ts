@@ -7,6 +7,7 @@ import { MupibError } from '../proto/errors.ts'
 import { addCompletionCommand } from './shared/completion.ts'
 import { errorText, exitCodeOf, exitCodes } from './shared/errors.ts'
 import { outliveOutput } from './shared/interrupt.ts'
+import { refuseOldNetwork } from './shared/old-network.ts'
 import { defaultDir, printable } from './shared/output.ts'
 import { Command } from './shared/program.ts'
 
@@ -69,6 +70,11 @@ export const groups: readonly Group[] = [
     name: 'backup',
     description: 'copy the folder of a bank, an auditor or a till, also while it runs',
     add: async program => (await import('./backup/commands.ts')).addBackupCommand(program),
+  },
+  {
+    name: 'migrate',
+    description: 'move a stopped network of release 4c72fac into a new folder, with its keys and balances',
+    add: async program => (await import('./migrate/commands.ts')).addMigrateCommand(program),
   },
   {
     name: 'key',
@@ -154,8 +160,21 @@ export async function createProgram(wanted: string | 'all'): Promise<Command> {
     if (wanted === 'all' || wanted === group.name) await group.add(program)
     else program.command(group.name).description(group.description)
   }
+  program.hook('preAction', (_, command) => checkNetworksOf(command as Command))
   suspensionErrors(program)
   return program
+}
+
+/** Commands that read files of release 4c72fac, or no network's folder at all. */
+const takesOldNetworks =
+  /^mupib (migrate|verify|key|trust|simulate|experiment|search|bench|completion|channel bench|testnet (generate|trace|demo))\b/
+
+/** Points to `migrate` before a command can change, or misread, a network of release 4c72fac. */
+function checkNetworksOf(command: Command): void {
+  if (takesOldNetworks.test(pathOf(command))) return
+  const { dir, config, network, genesis, http } = command.optsWithGlobals<Record<string, string | undefined>>()
+  const named = [dir, config, network, genesis].filter(path => path !== undefined)
+  for (const path of named.length === 0 && http === undefined ? [defaultDir] : named) refuseOldNetwork(path)
 }
 
 /** Makes commander throw instead of exiting, and print no errors; fail() prints them once. */

@@ -1,4 +1,5 @@
 // `verify`: says what a file proves, from the genesis file alone.
+import { isOldGenesisFile } from '../shared/old-network.ts'
 import { pairs } from '../shared/output.ts'
 import type { Command } from '../shared/program.ts'
 
@@ -14,7 +15,9 @@ export function addVerifyCommand(program: Command): void {
       'mupib verify trust.json --genesis .mupib/genesis.json',
     )
     .does(async (output, file: string, options: { genesis: string }) => {
-      const { verifyFile } = await import('./verify.ts')
+      const verifyFile = isOldGenesisFile(options.genesis)
+        ? (await import('../migrate/old/verify.ts')).verifyOldFile
+        : (await import('./verify.ts')).verifyFile
       const { result, lines } = verifyFile(file, options.genesis)
       output.result(result, () => pairs(lines))
     })

@@ -3,6 +3,7 @@
 import { readGenesis } from '../../node/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { proofFormat } from '../../proto/proof.ts'
+import { decodeText } from '../../proto/text.ts'
 import { evidenceChars, evidenceFormat } from '../evidence/evidence-file.ts'
 import { parseJsonFile, readBytes } from '../shared/files.ts'
 import { verifyEvidenceFile } from './evidence-file.ts'
@@ -26,7 +27,13 @@ export function verifyFile(file: string, genesisFile: string): Verified {
   const genesis = readGenesis(genesisFile)
   const bytes = readBytes(file, 'bad_input', fileBytesMax)
   const check = checks.get((parseJsonFile(bytes, file, 'bad_input') as { format?: unknown } | null)?.format)
-  if (check) return check(Buffer.from(bytes).toString('utf8'), file, genesis)
+  const text = decodeText(bytes, file, 'bad_input')
+  // only proofs of that release have this field, also inside trust files and evidence
+  if (check && text.includes('"descendants":'))
+    throw new MupibError('bad_input', `${file} is of release 4c72fac, and ${genesisFile} is not`, {
+      hint: 'name the old genesis file; "mupib migrate" keeps it as history-4c72fac/genesis.json',
+    })
+  if (check) return check(text, file, genesis)
   throw new MupibError('bad_input', `${file} is of no format that can be verified`, {
     field: 'format',
     hint: `these can: ${[...checks.keys()].join(', ')}`,

@@ -357,10 +357,10 @@ function addBackup(user: Command): void {
     .examples('mupib user restore alice.json --dir .mupib/users/alice-2 --network .mupib')
     .does(async (output, file: string, options: { network: string; passphraseFile?: string }) => {
       const { restoreWallet } = await operationsModule()
-      output.result(
-        await restoreWallet(file, output.dir, options.network, options.passphraseFile),
-        restored =>
-          `${shown(restored)}\n\nthe tokens are unchecked: mupib user recover asks auditor and bank about them`,
+      output.result(await restoreWallet(file, output.dir, options.network, options.passphraseFile), restored =>
+        restored.note
+          ? shown(restored)
+          : `${shown(restored)}\n\nthe tokens are unchecked: mupib user recover asks auditor and bank about them`,
       )
     })
 }

@@ -208,5 +208,8 @@ export async function restoreWallet(
     folder,
     unchecked: tokens.filter(({ state }) => state.kind === 'unchecked').length,
     open: entries.filter(isOpenEntry).length,
+    ...(isOld && {
+      note: 'of release 4c72fac: only the key is restored, and unused tokens were credited to the account',
+    }),
   }
 }
