@@ -10,5 +10,5 @@ it('are known to this Node, and give young objects their room from the start', (
     Math.round((space_used_size + space_available_size) / 2 ** 20)`
   const mebibytes = Number(execFileSync(process.execPath, [...heapFlags, '--print', script], { encoding: 'utf8' }))
   // the headers of its pages take a little
-  expect([31, 32]).toContain(mebibytes)
+  expect([15, 16]).toContain(mebibytes)
 })

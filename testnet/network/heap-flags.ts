@@ -5,9 +5,9 @@
  * and NODE_OPTIONS refuses all but `--max-semi-space-size`.
  */
 export const heapFlags: readonly string[] = [
-  // With 32 MiB for young objects, most of a record's objects are garbage before the collector would copy them.
-  '--min-semi-space-size=32',
-  '--max-semi-space-size=32',
+  // With 16 MiB for young objects from the start, most of a record's objects are garbage before the collector would copy them.
+  '--min-semi-space-size=16',
+  '--max-semi-space-size=16',
   // The heaps are small, so helper threads cost more processor time than they take off the main thread.
   '--single-threaded-gc',
   // V8 would take a process that waits for the network to be idle, and shrink a heap that the next burst needs.
